@@ -135,7 +135,7 @@ comes '…of another cluster uses this prefix…'"""
         for name, machine in self.members.items():
             machine.run(renamed(restore, {"n1": name, "koanf.yaml": f"koanf.yaml {flag}"}))
         for name, machine in self.members.items():
-            machine.run(start if name == "n1" else start.replace(" grove-follow", ""))
+            machine.run(start)
         self.desk.run(check)
         self.check("lose all members", may_fail=True, may_lose_after=lost_at - UPLOAD_SECONDS)
 

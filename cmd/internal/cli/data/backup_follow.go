@@ -34,7 +34,8 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 			"--until' brings back any moment from there.\n\n" +
 			"The command continues what an earlier one has begun in the directory. It waits for servers that do not answer. When changes\n" +
 			"or files are missing, and when the changes take more than --max-size, it saves a new base.\n\n" +
-			"It verifies each new base, and then deletes old ones of the same cluster. The files of other clusters stay.\n\n" +
+			"In a bucket, a second command for the same cluster and prefix waits, and takes over when the first has stopped.\n\n" +
+			"The command verifies each new base, and then deletes old bases of the same cluster. The files of other clusters stay.\n\n" +
 			"When the command stops or lags for 5 minutes, 'grove doctor' warns until you run 'grove backup forget'.\n\n" + bucketHelp + exitStatusHelp,
 		PreRunE: func(_ *cobra.Command, args []string) error {
 			if args[0] == "-" {
@@ -73,7 +74,7 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 	cmd.Flags().IntVar(&cfg.Keep, "keep", 3, "keep at least this `NUMBER` of bases, with the changes behind them")
 	cmd.Flags().DurationVar(&cfg.KeepFor, "keep-for", 0, "keep also what is needed to restore any moment of this last `TIME`, such as 168h")
 	cmd.Flags().StringVar(&cfg.Name, "name", "", "`NAME` of this backup in metrics and alerts; default: the last part of DIR, and a hash of its path")
-	cmd.Flags().BoolVar(&cfg.TakeOver, "take-over", false, "replace a running 'grove backup follow' of another cluster in this prefix of a bucket")
+	cmd.Flags().BoolVar(&cfg.TakeOver, "take-over", false, "replace a running 'grove backup follow' in this prefix of a bucket at once, even if it follows another cluster")
 	keys = addKeyFlags(cmd).toSave()
 	return cmd
 }

@@ -24,6 +24,7 @@ type fakeBucket struct {
 	objects  map[string][]byte
 	fails    func(step string) bool // the steps are read, put, confirm and delete
 	uploaded int
+	sent     int    // the bytes that downloads have asked for, even if nobody has read them
 	archived string // an object that cannot be downloaded
 }
 
@@ -56,14 +57,18 @@ func (b *fakeBucket) read(name string) (data []byte, err error) {
 	return data, err
 }
 
-func (b *fakeBucket) Get(_ context.Context, name string, offset int64) (io.ReadCloser, error) {
+func (b *fakeBucket) Get(_ context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	data, err := b.read(name)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if name == b.archived {
 		return nil, errors.New(name + " is archived")
 	}
-	return io.NopCloser(io.NewSectionReader(bytes.NewReader(data), offset, int64(len(data)))), err
+	if data = data[min(offset, int64(len(data))):]; length > 0 {
+		data = data[:min(length, int64(len(data)))]
+	}
+	b.sent += len(data)
+	return io.NopCloser(bytes.NewReader(data)), err
 }
 
 func (b *fakeBucket) Stat(_ context.Context, name string) (storage.Info, error) {

@@ -62,14 +62,14 @@ func TestBucketLosesNothingInOutagesAndTakeover(t *testing.T) {
 				return err == nil
 			})
 		}
+		cfg.TakeOver = true
 		second := follow(t, s, cfg)
-		await(t, "the first command has ended", func() bool {
+		await(t, "the first command is replaced", func() bool {
 			s.write("during the takeover")
-			return len(f.done) > 0
+			return f.noted("has taken over") > 0
 		})
-		if err := <-f.done; err == nil || !strings.Contains(err.Error(), "has taken over") {
-			t.Errorf("the first command ends with %v", err)
-		}
+		f.awaitNote(waits, 1)
+		f.end()
 		time.Sleep(20 * time.Millisecond)
 		zxids = append(zxids, s.write("last"))
 		second.end()

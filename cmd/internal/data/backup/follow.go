@@ -25,7 +25,7 @@ type Following struct {
 	Keys    backupkey.Keys
 	Connect func(ctx context.Context, body func(Server) error) error // its error is that of body, or has ErrServer
 
-	TakeOver bool // replace a running follower of another cluster
+	TakeOver bool // replace a running follower at the start, also of another cluster
 
 	Pause   time.Duration // between two questions for changes, when there were none
 	MaxSize int64         // of the changes behind a base, in bytes, before there is a new base
@@ -59,8 +59,8 @@ const idleUpload = 30 * time.Second
 
 // Follow keeps a base and all changes since in a folder, until ctx ends. It continues what an earlier call has begun. An
 // error of the server or the connection does not end it, nor does an error of an object store after the start.
-// It fails if it ends before the changes have a base.
-func Follow(ctx context.Context, cfg Following) (err error) {
+// It fails if it ends before the changes have a base. While another follower of the cluster writes the prefix, Follow waits.
+func Follow(ctx context.Context, cfg Following) error {
 	storeCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() {
@@ -68,16 +68,11 @@ func Follow(ctx context.Context, cfg Following) (err error) {
 		cancel()
 	})()
 	cfg.Store = cfg.Store.WithContext(storeCtx)
-	if err := cfg.awaitPrefix(ctx); err != nil {
-		return err
-	}
-	store, lock, err := cfg.Store.Lock(cfg.Dir)
-	if err != nil {
-		return err
-	}
-	cfg.Store = store
-	defer func() { err = errors.Join(err, lock.Close()) }()
-	f := &follower{Following: cfg, started: time.Now()}
+	return (&standby{Following: cfg}).run(ctx)
+}
+
+// write saves bases and changes until ctx ends, or another follower takes over. The caller has locked the store.
+func (f *follower) write(ctx context.Context) (err error) {
 	defer func() {
 		err = errors.Join(err, f.closeChanges())
 		if f.pruned != nil {
@@ -94,7 +89,7 @@ func Follow(ctx context.Context, cfg Following) (err error) {
 			}
 		}
 		if err == nil {
-			err = cfg.Connect(ctx, func(s Server) error { return f.run(ctx, s, func() { told = "" }) })
+			err = f.Connect(ctx, func(s Server) error { return f.run(ctx, s, func() { told = "" }) })
 		}
 		resumed = !errors.Is(err, storage.ErrStore) // only the store knows what a failed request has left
 		switch {
@@ -104,7 +99,7 @@ func Follow(ctx context.Context, cfg Following) (err error) {
 			sleep.For(ctx, backoff)
 		case !resumed:
 			told = storage.ErrStore.Error()
-			cfg.Note("changes are not saved, trying again: %v", err)
+			f.Note("changes are not saved, trying again: %v", err)
 		case ctx.Err() != nil && (errors.Is(err, ErrServer) || errors.Is(err, ctx.Err())):
 			return f.finish(ctx)
 		case errors.Is(err, errGap):
@@ -113,7 +108,7 @@ func Follow(ctx context.Context, cfg Following) (err error) {
 			return err
 		case told != err.Error():
 			told = err.Error()
-			cfg.Note("no connection: %s", told)
+			f.Note("no connection: %s", told)
 		}
 		sleep.For(ctx, retry)
 	}

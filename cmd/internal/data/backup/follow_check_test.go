@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"io"
 	"maps"
@@ -39,11 +40,11 @@ type archiving struct {
 	name atomic.Value
 }
 
-func (a *archiving) Get(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {
+func (a *archiving) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	if a.name.Load() == name {
 		return nil, storage.ErrArchived
 	}
-	return a.fakeBucket.Get(ctx, name, offset)
+	return a.fakeBucket.Get(ctx, name, offset, length)
 }
 
 func (a *archiving) List(ctx context.Context, dir string) ([]storage.Info, error) {
@@ -164,6 +165,41 @@ func TestIdleClusterMakesFewRequests(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		wantRestores(t, from, zxid)
 		f.end()
+	})
+}
+
+// fill writes nodes that cannot be compressed below so many bytes.
+func (s *source) fill(size int) {
+	for ; size > 0; size -= 500_000 {
+		op := sdk.Op{Kind: sdk.OpCreate, Path: "/" + rand.Text(), Data: make([]byte, 500_000), ACL: sdk.OpenACL()}
+		must(rand.Read(op.Data))
+		must(ask(s.t.Context(), s.writer, &op))
+	}
+}
+
+// A store bills the bytes that it has sent, also if the command closes the connection after the first byte.
+func TestIdleHourDownloadsFewBytes(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s := openSource(t, core.Config{Dir: t.TempDir()})
+		s.fill(4 << 20)
+		b, store := newBucket()
+		f := follow(t, s, Following{Store: store, Dir: prefix, MaxSize: 1 << 30, Pause: 10 * time.Second})
+		f.awaitNote("is complete", 1)
+		sentDuring := func(action func()) (sent int) {
+			must(0, b.do("count", func() { b.sent = 0 }))
+			action()
+			must(0, b.do("count", func() { sent = b.sent }))
+			return sent
+		}
+		time.Sleep(time.Minute)
+		if sent := sentDuring(func() { time.Sleep(time.Hour) }); sent == 0 || sent > 240 {
+			t.Errorf("the store sends %d bytes in an hour without a write", sent)
+		}
+		f.end()
+		// Retention reads the head of every backup.
+		if sent := sentDuring(func() { must(offline.ReadHead(store, offline.BaseName(prefix, 1))) }); sent > 2<<20 {
+			t.Errorf("the store sends %d bytes for the head of a base", sent)
+		}
 	})
 }
 

@@ -1,13 +1,17 @@
 package backup
 
 import (
+	"context"
 	"errors"
+	"io"
 	"maps"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
@@ -65,4 +69,208 @@ func TestRestoredClusterContinuesInThePrefix(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The notes of a command that waits for another command, and of its takeover.
+const (
+	waits     = "waiting until it stops"
+	takesOver = "taking over"
+)
+
+// link is the way of one machine to a bucket.
+type link struct {
+	*fakeBucket
+	isCut atomic.Bool
+	delay time.Duration // of each download
+}
+
+func (l *link) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	time.Sleep(l.delay)
+	return l.fakeBucket.Get(ctx, name, offset, length)
+}
+
+func (l *link) List(ctx context.Context, dir string) ([]storage.Info, error) {
+	if l.isCut.Load() {
+		return nil, errors.New("the link is cut")
+	}
+	return l.fakeBucket.List(ctx, dir)
+}
+
+func (l *link) Put(ctx context.Context, name string, content io.Reader) error {
+	if l.isCut.Load() {
+		return errors.New("the link is cut")
+	}
+	return l.fakeBucket.Put(ctx, name, content)
+}
+
+// pair has two commands for one cluster and prefix. The first command writes, and the second command waits.
+type pair struct {
+	*source
+	bucket        *fakeBucket
+	cfg           Following
+	link          *link // of the first command
+	first, second *following
+}
+
+func newPair(t *testing.T) *pair {
+	p := &pair{source: openSource(t, core.Config{Dir: t.TempDir()}), cfg: Following{Dir: prefix, MaxSize: 1 << 30, Pause: time.Second}}
+	p.bucket, p.cfg.Store = newBucket()
+	p.link = &link{fakeBucket: p.bucket}
+	p.first = p.followThrough(p.link)
+	p.first.awaitNote("is complete", 1)
+	p.second = p.followThrough(&link{fakeBucket: p.bucket})
+	p.second.awaitNote(waits, 1)
+	return p
+}
+
+func (p *pair) followThrough(l *link) *following {
+	cfg := p.cfg
+	cfg.Store = storage.InBucket(context.Background(), l)
+	return follow(p.t, p.source, cfg)
+}
+
+// writeFor writes once a second, and returns the zxids of the first write and the last write.
+func (p *pair) writeFor(d time.Duration) []int64 {
+	zxids := []int64{p.write("first")}
+	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {
+		p.write("more")
+	}
+	return append(zxids, p.write("last"))
+}
+
+// wantNoGap checks that the first base and its changes have some writes.
+func (p *pair) wantNoGap(zxids []int64) {
+	p.t.Helper()
+	if bases, _, err := offline.Series(p.cfg.Store, prefix); err != nil || len(bases) != 1 {
+		p.t.Errorf("the prefix has the bases %v: %v", bases, err)
+	}
+	wantRestores(p.t, must(offline.OpenInBucket(p.cfg.Store, prefix)), zxids...)
+}
+
+func TestSecondCommandWaitsCheaply(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		p := newPair(t)
+		zxids := p.writeFor(time.Minute)
+		must(0, p.writer.Close())
+		time.Sleep(time.Minute)
+		requests := make(map[string]int)
+		must(0, p.bucket.do("count", func() { p.bucket.fails = func(step string) bool { requests[step]++; return false } }))
+		time.Sleep(10 * time.Minute)
+		p.bucket.refuse("read", "put")
+		if requests["put"] > 20 || requests["read"] > 125+60 {
+			t.Errorf("ten minutes without a write cost %v", requests)
+		}
+		time.Sleep(2 * time.Minute)
+		p.bucket.refuse()
+		time.Sleep(time.Minute)
+		if p.second.noted(takesOver)+p.first.noted("has taken over") > 0 {
+			t.Errorf("the second command has not waited: %q", p.second.notes)
+		}
+		p.second.end()
+		p.first.end()
+		p.wantNoGap(zxids)
+	})
+}
+
+func TestSecondCommandTakesOverFromAStoppedCommand(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		p := newPair(t)
+		time.Sleep(25 * time.Second)
+		p.first.end()
+		zxids := []int64{p.write("between")}
+		time.Sleep(busyLook + 2*time.Second)
+		p.wantNoGap(zxids)
+		p.second.end()
+	})
+}
+
+// To the other command, a killed command and a silent machine look like a cut link.
+func TestCommandsTakeTurnsWhenOneFallsSilent(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		p := newPair(t)
+		p.writeFor(7 * time.Second)
+		p.link.isCut.Store(true)
+		zxids := p.writeFor(2*busyLook + uploadTimeout + time.Second)
+		time.Sleep(time.Second)
+		p.wantNoGap(zxids)
+
+		p.link.isCut.Store(false)
+		p.first.awaitNote(waits, 1)
+		p.writeFor(time.Minute)
+		if p.second.noted("has taken over") > 0 {
+			t.Error("the first command has taken the prefix back")
+		}
+		p.second.end()
+		zxids = append(zxids, p.writeFor(2*busyLook)...)
+		p.first.end()
+		p.wantNoGap(zxids)
+	})
+}
+
+func TestSecondCommandTakesOverWhileNoClientWrites(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		p := newPair(t)
+		must(0, p.writer.Close())
+		time.Sleep(time.Minute)
+		p.link.isCut.Store(true)
+		time.Sleep(idleLook + silence + idleLook + uploadTimeout)
+		if p.second.noted(takesOver) != 1 {
+			t.Errorf("the second command says %q", p.second.notes)
+		}
+		p.link.isCut.Store(false)
+		p.first.awaitNote(waits, 1)
+		p.first.end()
+		p.second.end()
+	})
+}
+
+// Release 0.8.0 takes the prefix at each start, exits when it is replaced, and is restarted by systemd. Here both commands
+// need longer for their start than uploadTimeout.
+func TestSlowCommandsStopReplacingEachOther(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		p := newPair(t)
+		p.second.end()
+		p.first.end()
+		slow := &link{fakeBucket: p.bucket, delay: 8 * time.Second}
+		current := p.followThrough(slow)
+		p.cfg.TakeOver = true
+		var zxids []int64
+		earlier, starts := p.followThrough(slow), 1
+		for quiet := 0; quiet < 60; quiet++ {
+			zxids = p.writeFor(5 * time.Second)
+			if earlier.noted("has taken over") > 0 {
+				earlier.stop()
+				<-earlier.done
+				if earlier, starts, quiet = p.followThrough(slow), starts+1, 0; starts > 5 {
+					t.Fatal("the commands keep replacing each other")
+				}
+			}
+		}
+		current.end()
+		earlier.end()
+		p.wantNoGap(zxids)
+	})
+}
+
+func TestBothCommandsSurviveARestoreOfTheCluster(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		var now atomic.Pointer[source]
+		now.Store(openSource(t, core.Config{Dir: t.TempDir()}))
+		_, store := newBucket()
+		cfg := Following{Store: store, Dir: prefix, MaxSize: 1 << 30, Pause: time.Second}
+		first := followAny(t, now.Load, cfg)
+		first.awaitNote("is complete", 1)
+		second := followAny(t, now.Load, cfg)
+		second.awaitNote(waits, 1)
+		must(0, now.Load().Close())
+		time.Sleep(2 * time.Minute)
+		now.Store(openSource(t, core.Config{Dir: t.TempDir()}))
+		first.awaitNote("is complete", 2)
+		time.Sleep(time.Minute)
+		if second.noted(takesOver) > 0 {
+			t.Errorf("the second command says %q", second.notes)
+		}
+		second.end()
+		first.end()
+	})
 }

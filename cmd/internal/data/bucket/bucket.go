@@ -116,10 +116,13 @@ func (b *Bucket) Delete(ctx context.Context, name string) error {
 	return err
 }
 
-// Get reads an object from an offset to its end.
-func (b *Bucket) Get(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {
+// Get reads an object from an offset. A store sends and bills bytes that nobody reads, so a caller that needs only a part
+// names its length; 0 means all. A store may ignore the length.
+func (b *Bucket) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	var options minio.GetObjectOptions
-	if offset != 0 {
+	if length > 0 {
+		options.Set("Range", fmt.Sprintf("bytes=%d-%d", offset, offset+length-1))
+	} else if offset != 0 {
 		options.Set("Range", fmt.Sprintf("bytes=%d-", offset))
 	}
 	body, _, header, err := b.client.GetObject(ctx, b.name, b.key(name), options)

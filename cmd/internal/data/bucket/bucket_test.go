@@ -50,7 +50,7 @@ func TestOnlyAMissingObjectDoesNotExist(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for code, status := range map[string]int{"NoSuchKey": 404, "NoSuchBucket": 404, "AccessDenied": 403} {
 			b, _ := serve(t, refuse(status, code))
-			if _, err := b.Get(t.Context(), "a", 0); errors.Is(err, fs.ErrNotExist) != (code == "NoSuchKey") {
+			if _, err := b.Get(t.Context(), "a", 0, 0); errors.Is(err, fs.ErrNotExist) != (code == "NoSuchKey") {
 				t.Error(code, err)
 			}
 			if err := b.Delete(t.Context(), "a"); (err == nil) != (code == "NoSuchKey") {
@@ -62,7 +62,7 @@ func TestOnlyAMissingObjectDoesNotExist(t *testing.T) {
 
 // readLate reads an object after a pause, which must not count as a stall of the store.
 func readLate(t *testing.T, b *Bucket, name string, offset int64) (string, error) {
-	body, err := b.Get(t.Context(), name, offset)
+	body, err := b.Get(t.Context(), name, offset, 0)
 	if err != nil {
 		return "", err
 	}
@@ -70,6 +70,23 @@ func readLate(t *testing.T, b *Bucket, name string, offset int64) (string, error
 	time.Sleep(time.Hour)
 	data, err := io.ReadAll(body)
 	return string(data), err
+}
+
+func TestDownloadAsksOnlyForItsRange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			http.ServeContent(w, r, "", time.Now(), strings.NewReader("0123456789"))
+		})
+		for want, at := range map[string][2]int64{"0": {0, 1}, "345": {3, 3}, "89": {8, 5}, "0123456789": {0, 0}} {
+			body, err := b.Get(t.Context(), "a", at[0], at[1])
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, err := io.ReadAll(body); errors.Join(err, body.Close()) != nil || string(got) != want {
+				t.Errorf("offset and length %v: the store sends %q: %v", at, got, err)
+			}
+		}
+	})
 }
 
 func TestDownloadIsCompleteOrFails(t *testing.T) {

@@ -95,7 +95,7 @@ func TestListTellsAMissingObjectFromADeniedObject(t *testing.T) {
 		})
 		for name, want := range map[string]error{"secret": ErrDenied, "unlisted": ErrDenied, "sec": fs.ErrNotExist, "missing": fs.ErrNotExist} {
 			_, errStat := b.Stat(t.Context(), name)
-			_, errGet := b.Get(t.Context(), name, 0)
+			_, errGet := b.Get(t.Context(), name, 0, 0)
 			if !errors.Is(errStat, want) || !errors.Is(errGet, want) {
 				t.Errorf("%s: %v and %v, want %v", name, errStat, errGet, want)
 			}

@@ -22,17 +22,29 @@ func NewestCluster(store storage.Store, dir string) (string, error) {
 	return "", nil
 }
 
-// NewestObjects returns the set of objects that have the newest changes in a prefix. Each upload adds a new name.
-func NewestObjects(store storage.Store, dir string) (map[string]bool, error) {
-	_, changes, err := Series(store, dir)
-	if err != nil || len(changes) == 0 {
-		return nil, err
+// Uploads holds what the names in a prefix show of its writer.
+type Uploads struct {
+	Locked  bool   // the last writer may still run
+	Changes string // the newest file of changes, or ""
+
+	parts []string // of Changes, sorted; each upload adds a new name
+}
+
+// ListUploads lists a prefix of 'grove backup follow'. It downloads no object.
+func ListUploads(store storage.Store, dir string) (Uploads, error) {
+	names, err := store.Names(dir)
+	u := Uploads{Locked: storage.HasLock(names)}
+	if _, changes := seriesIn(dir, names); err == nil && u.Locked && len(changes) > 0 {
+		u.Changes = ChangesName(dir, slices.Max(changes))
+		u.parts, err = store.PartNames(u.Changes)
 	}
-	newest := ChangesName(dir, slices.Max(changes))
-	parts, err := store.PartNames(newest)
-	names := map[string]bool{newest: true}
-	for _, name := range parts {
-		names[name] = true
-	}
-	return names, err
+	return u, err
+}
+
+// IsAfter reports whether a writer has uploaded changes since an earlier list.
+func (u Uploads) IsAfter(earlier Uploads) bool {
+	return u.Changes != earlier.Changes || slices.ContainsFunc(u.parts, func(name string) bool {
+		_, known := slices.BinarySearch(earlier.parts, name)
+		return !known
+	})
 }

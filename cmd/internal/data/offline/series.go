@@ -28,8 +28,14 @@ func ChangesName(dir string, number int) string {
 
 // Series lists the numbers of the bases and of the changes in a folder, ascending.
 func Series(store storage.Store, dir string) (bases, changes []int, err error) {
-	found, err := store.Names(dir)
-	for _, name := range found {
+	names, err := store.Names(dir)
+	bases, changes = seriesIn(dir, names)
+	return bases, changes, err
+}
+
+// seriesIn is Series for the names that a directory has.
+func seriesIn(dir string, names []string) (bases, changes []int) {
+	for _, name := range names {
 		var number int
 		if n, _ := fmt.Sscanf(name, "base-%d.grove", &number); n == 1 && filepath.Base(BaseName(dir, number)) == name {
 			bases = append(bases, number)
@@ -40,7 +46,7 @@ func Series(store storage.Store, dir string) (bases, changes []int, err error) {
 	}
 	slices.Sort(bases)
 	slices.Sort(changes)
-	return bases, changes, err
+	return bases, changes
 }
 
 // series reads a base and the changes that follow on it.
@@ -120,7 +126,7 @@ func CheckFile(store storage.Store, name string) (head Head, err error) {
 
 // ReadHead reads the head of a saved file, and not the rest. It needs no key.
 func ReadHead(store storage.Store, name string) (Head, error) {
-	f, closer, err := store.Open(name)
+	f, closer, err := store.OpenHead(name)
 	if err != nil {
 		return Head{}, err
 	}

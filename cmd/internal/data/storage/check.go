@@ -86,5 +86,5 @@ func (a *partAppender) Check() error {
 	return nil
 }
 
-// PartNames returns the names of the objects that have the appended bytes of a file.
+// PartNames returns the sorted names of the objects that have the appended bytes of a file.
 func (s Store) PartNames(name string) ([]string, error) { return s.Names(partsDir(name)) }

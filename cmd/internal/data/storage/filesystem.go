@@ -14,7 +14,7 @@ import (
 type fileSystem struct{}
 
 // Get implements reader.
-func (fileSystem) Get(_ context.Context, name string, offset int64) (io.ReadCloser, error) {
+func (fileSystem) Get(_ context.Context, name string, offset, _ int64) (io.ReadCloser, error) {
 	return openAt(name, os.O_RDONLY, offset)
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,6 +15,9 @@ import (
 
 // claimName has a counter and a random text. The writer with the last name owns a prefix.
 const claimName = "LOCK-%010d-%s"
+
+// ErrReplaced is in the error of a writer that a later caller of Lock has replaced.
+var ErrReplaced = errors.New("another 'grove backup follow' has taken over")
 
 // Lock makes the caller the only writer of a directory, and returns the store to write with. In the file system it fails if
 // there is another writer. A bucket cannot tell whether that writer is alive, so there the caller replaces that writer.
@@ -55,13 +59,13 @@ func (l bucketLock) Close() error {
 	return nil
 }
 
-// IsLocked reports whether the last writer of a prefix may still run.
-func (s Store) IsLocked(dir string) (bool, error) {
-	claims, _, err := s.claims(dir)
-	return len(claims) > 0, err
+// HasLock reports whether the names in a prefix show that its last writer may still run.
+func HasLock(names []string) bool {
+	claims, _ := claimsIn("", names)
+	return len(claims) > 0
 }
 
-// CheckLock returns an error if another writer has replaced the caller of Lock. If anything has deleted the caller's
+// CheckLock returns ErrReplaced if another writer has replaced the caller of Lock. If anything has deleted the caller's
 // object, CheckLock writes that object again, and returns ErrStore, so that the caller reads the directory again.
 func (s Store) CheckLock() error {
 	if s.claim == "" {
@@ -73,7 +77,7 @@ func (s Store) CheckLock() error {
 	case len(claims) == 0:
 		return cmp.Or(s.putClaim(), s.failure(fmt.Errorf("%s was deleted", s.claim)))
 	case claims[len(claims)-1] != s.claim:
-		return fmt.Errorf("another 'grove backup follow' has taken over %s: give each command its own prefix", Dir(s.claim))
+		return fmt.Errorf("%w %s", ErrReplaced, Dir(s.claim))
 	}
 	return nil
 }
@@ -81,11 +85,16 @@ func (s Store) CheckLock() error {
 // claims returns the objects that Lock has written, in order, and the highest counter.
 func (s Store) claims(dir string) (claims []string, highest int, err error) {
 	names, err := s.Names(dir)
+	claims, highest = claimsIn(dir, names)
+	return claims, highest, err
+}
+
+func claimsIn(dir string, names []string) (claims []string, highest int) {
 	for _, name := range names {
 		var counter int
 		if _, err := fmt.Sscanf(name, claimName, &counter, new(string)); err == nil {
 			claims, highest = append(claims, Join(dir, name)), counter
 		}
 	}
-	return claims, highest, err
+	return claims, highest
 }

@@ -7,8 +7,16 @@ import (
 	"io"
 )
 
+// headRange is the number of bytes that OpenHead requests first.
+const headRange = 256 << 10
+
 // Open opens a file that has no parts. Only one goroutine may read it at a time.
-func (s Store) Open(name string) (*io.SectionReader, io.Closer, error) {
+func (s Store) Open(name string) (*io.SectionReader, io.Closer, error) { return s.open(name, false) }
+
+// OpenHead is Open for a caller that reads only the beginning of the file.
+func (s Store) OpenHead(name string) (*io.SectionReader, io.Closer, error) { return s.open(name, true) }
+
+func (s Store) open(name string, inRanges bool) (*io.SectionReader, io.Closer, error) {
 	if !s.IsBucket() {
 		return openFile(name)
 	}
@@ -16,7 +24,7 @@ func (s Store) Open(name string) (*io.SectionReader, io.Closer, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	r := &objectReader{store: s, parts: []part{{name: name, to: position{offset: info.Size}}}}
+	r := &objectReader{store: s, inRanges: inRanges, parts: []part{{name: name, to: position{offset: info.Size}}}}
 	return io.NewSectionReader(r, 0, info.Size), r, nil
 }
 
@@ -25,6 +33,8 @@ type objectReader struct {
 	store Store
 	parts []part
 	gap   error // for reads after the last part; nil if the file ends there
+
+	inRanges bool // each request asks only for as many bytes as precede it, and at least for headRange
 
 	body        io.ReadCloser // nil if no object is open
 	offset, end int64         // of body in the file
@@ -65,7 +75,11 @@ func (r *objectReader) seek(offset int64) error {
 			r.body = io.NopCloser(bytes.NewReader(p.data[offset-p.from.offset:]))
 			return nil
 		}
-		body, err := r.store.reader().Get(r.store.ctx, p.name, offset-p.from.offset)
+		var length int64
+		if r.inRanges {
+			length = max(offset, headRange)
+		}
+		body, err := r.store.reader().Get(r.store.ctx, p.name, offset-p.from.offset, length)
 		if isMissing(err) { // without fs.ErrNotExist, which would mean that the whole file is missing
 			return errors.New(p.name + " was deleted meanwhile")
 		}
@@ -92,7 +106,7 @@ func (r *objectReader) Close() error {
 
 // readStart returns the first bytes of an object.
 func (s Store) readStart(name string, length int64) ([]byte, error) {
-	body, err := s.reader().Get(s.ctx, name, 0)
+	body, err := s.reader().Get(s.ctx, name, 0, length)
 	if err != nil {
 		return nil, s.failure(err)
 	}

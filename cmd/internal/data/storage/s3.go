@@ -22,8 +22,8 @@ func (s s3) at(url string) *bucket.Bucket {
 }
 
 // Get implements Objects.
-func (s s3) Get(ctx context.Context, url string, offset int64) (io.ReadCloser, error) {
-	return s.at(url).Get(ctx, "", offset)
+func (s s3) Get(ctx context.Context, url string, offset, length int64) (io.ReadCloser, error) {
+	return s.at(url).Get(ctx, "", offset, length)
 }
 
 // Stat implements Objects.

@@ -21,7 +21,7 @@ type Info = bucket.Object
 
 // reader is the part of an object store that the file system offers too.
 type reader interface {
-	Get(ctx context.Context, name string, offset int64) (io.ReadCloser, error)
+	Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error)
 	Stat(ctx context.Context, name string) (Info, error)
 	List(ctx context.Context, dir string) ([]Info, error)
 }
