@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // An ordinary account follows a cluster that loses its members one by one.
@@ -55,5 +57,80 @@ func TestStatusWhileMembersFail(t *testing.T) {
 
 		e.kill(e.servers[0])
 		expect(status, 1, `\Agrove: connect to .*\n\z`)
+	})
+}
+
+// runBehindFirewall runs a command on a machine whose packets to some addresses are dropped.
+func runBehindFirewall(t *testing.T, dropped []string, args ...string) (output string, status int, took time.Duration) {
+	var out logBuffer
+	firewall, begun := &killableNetwork{Network: simtest.NetworkOf(t), dropped: dropped}, time.Now()
+	status = run(network.With(t.Context(), firewall), args, strings.NewReader(""), &out, &out)
+	took = time.Since(begun)
+	firewall.drop() // net/http continues to dial after a request has ended
+	time.Sleep(2 * time.Second)
+	return out.text.String(), status, took
+}
+
+func TestStatusNamesAnAdminPortThatAFirewallDrops(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		e := newEnsembleWith(t, func(string) []string { return []string{"--listen.http=off", "--data.min_free=80MiB"} })
+		e.leader()
+		time.Sleep(20 * time.Second)
+		ports := []string{e.servers[0].admin, e.servers[1].admin, e.servers[2].admin}
+		for _, dropped := range [][]string{ports[:1], ports} {
+			for command, want := range map[string]int{"status": 0, "doctor": 3} {
+				out, status, took := runBehindFirewall(t, dropped, command, "--server", e.servers[0].zookeeper, "--timeout=30s")
+				if status != want || took > 5*time.Second || !strings.Contains(out, "lead") || strings.Count(out, "not be checked") != len(dropped) {
+					t.Errorf("%s without %v: status %d after %v:\n%s", command, dropped, status, took, out)
+				}
+				for _, port := range dropped {
+					if !strings.Contains(out, "its admin port at "+port+" does not answer") {
+						t.Errorf("%s does not name %s:\n%s", command, port, out)
+					}
+				}
+			}
+		}
+	})
+}
+
+func TestCommandsSayThatTheAdminPortIsOff(t *testing.T) {
+	t.Parallel()
+	for flag, text := range map[string]string{
+		"--listen.admin=off": "its admin port is off", "--zookeeper.four_letter_words=ruok": "does not say where its admin port is",
+	} {
+		simulate(t, func(t *testing.T) {
+			e := newEnsembleWith(t, func(string) []string { return []string{"--listen.http=off", "--data.min_free=80MiB", flag} })
+			time.Sleep(20 * time.Second)
+			for line, want := range map[string]int{"status": 0, "doctor": 3, "ready": 1, "ready --retry": 1, "top": 1, "member list": 0} {
+				args := append(strings.Fields(line), "--server", e.servers[0].zookeeper)
+				out, status, took := runBehindFirewall(t, []string{"127.0.0.1:80", ":80"}, args...)
+				if status != want || took > time.Second || line != "member list" && !strings.Contains(out, text) {
+					t.Errorf("%s with %s: status %d after %v:\n%s", line, flag, status, took, out)
+				}
+			}
+		})
+	}
+}
+
+// The server runs release 0.8.0, which advises the operator to erase its data.
+func TestStatusWarnsThatRetiredMembersHaveTheOnlyCopy(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		listener := simtest.Listen(t)
+		defer listener.Close()
+		go func() { // ends with the listener
+			for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+				_, _ = conn.Read(make([]byte, 4))
+				fmt.Fprintln(conn, `{"node":"n2","members":[],"problem":"the cluster is retired: start the server with an empty data directory"}`)
+				conn.Close()
+			}
+		}()
+		for _, line := range []string{"status", "doctor", "member list"} {
+			out, errs, _ := runGrove(t, append(strings.Fields(line), "--server", listener.Addr().String())...)
+			if !regexp.MustCompile(`only copy .* undo .*grove manual rescue.* move the data directory away`).MatchString(out + errs) {
+				t.Errorf("%s says:\n%s%s", line, out, errs)
+			}
+		}
 	})
 }

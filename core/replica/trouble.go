@@ -57,9 +57,10 @@ func (t Trouble) Error() string {
 	case LittleMemory:
 		return "little memory: " + pauses
 	case Retired:
-		return "the cluster is retired: a rescue has replaced it, so this server keeps its data and never serves it again. " +
-			"To join the new cluster, start the server with an empty data directory and cluster.join. " +
-			"For a pod, only delete its volume and the pod"
+		return "the cluster is retired: a rescue has replaced it, and the retired members have the only copy of any later writes. " +
+			"If the rescue was a mistake, keep their data, and undo it: see 'grove manual rescue'. " +
+			"Otherwise move the data directory away, and start the server with cluster.join. " +
+			"For a pod, keep a copy of its volume, and then delete the volume and the pod"
 	}
 	return string(t)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -37,6 +38,14 @@ type ServerStatus struct {
 	Members  []struct{ ID, Clients string }
 }
 
+// ErrAdminOff is in the error about a server that has no admin port.
+var ErrAdminOff = errors.New("its admin port is off (listen.admin)")
+
+// IsAdminOff reports whether a server has no admin port. A report without a directory may only omit the address.
+func IsAdminOff(report *zookeeper.ClusterReport) bool {
+	return report.Admin == "" && report.Directory != nil
+}
+
 // Locate returns the address of the admin port. Unless the user set --admin, it asks the server at --server.
 func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 	switch {
@@ -50,6 +59,9 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 	quick, cancel := context.WithTimeout(ctx, locateTimeout*time.Duration(len(splitList(a.conn.Servers))))
 	defer cancel()
 	report, server, err := a.conn.ClusterReport(quick)
+	if err == nil && IsAdminOff(report) {
+		return "", fmt.Errorf("the server at %s: %w", server, ErrAdminOff)
+	}
 	if err != nil || report.Admin == "" {
 		return a.tryDefault(ctx, err)
 	}

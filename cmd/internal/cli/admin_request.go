@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
@@ -33,6 +34,27 @@ func (a *AdminClient) Get(ctx context.Context, address, path string) (*http.Resp
 		return nil, ErrLoginRefused
 	}
 	return resp, err
+}
+
+// reachTimeout is the usual limit of Reach. It allows for a direct attempt that fails, and a second attempt through a proxy.
+const reachTimeout = 3 * time.Second
+
+// ErrSilent is in the error of Reach.
+var ErrSilent = errors.New("does not answer")
+
+// Reach returns an error if the admin port at address is silent, as behind a firewall that drops packets. It takes a part
+// of --timeout, so that the command can still report what it knows. It leaves other errors to the next request.
+func (a *AdminClient) Reach(ctx context.Context, address string) error {
+	limit := min(a.conn.Timeout/3, max(reachTimeout, a.conn.Timeout/10)).Round(time.Millisecond)
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	resp, err := a.get(ctx, address, "/healthz", "")
+	if err == nil {
+		resp.Body.Close()
+	} else if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("its admin port at %s %w within %v", address, ErrSilent, limit)
+	}
+	return nil
 }
 
 // ErrLoginRefused means that a port has refused the client, and does not say whether the login is missing or wrong.
@@ -120,10 +142,10 @@ func decodePage(resp *http.Response, v any) error {
 }
 
 // ReachableAddress returns the address at which this machine reaches the admin port of server. If that port is bound to all
-// interfaces, the address has the host of server.
+// interfaces, the address has the host of server. Without a listener, the address is "".
 func ReachableAddress(listener, server string) string {
 	bound := strings.TrimPrefix(listener, secureScheme)
-	if !parse.IsWildcard(bound) {
+	if bound == "" || !parse.IsWildcard(bound) {
 		return listener
 	}
 	host, _, _ := net.SplitHostPort(server)

@@ -52,6 +52,9 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 	case known && !silent && len(status.Warnings) > 0:
 		return fmt.Errorf("%w; %s says: %s", err, status.Node, strings.Join(status.Warnings, "; "))
 	case !known && (!silent || errors.Is(err, client.ErrNoSession)):
+		if errors.Is(locateErr, ErrAdminOff) {
+			return fmt.Errorf("%w; read the server's log", err)
+		}
 		if a.Explicit {
 			return fmt.Errorf("%w; the admin port %s gave no reason: read the server's log", err, a.Address)
 		}

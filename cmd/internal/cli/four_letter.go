@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -98,6 +99,9 @@ func FetchClusterReport(ctx context.Context, server string, secure *tls.Config) 
 	report := new(zookeeper.ClusterReport)
 	if !strings.HasPrefix(text, "{") || json.Unmarshal([]byte(text), report) != nil {
 		return nil, errNoReport
+	}
+	if survey.IsRetired(report) { // earlier releases advise the operator to erase what may be the only copy of some writes
+		report.Problem = replica.Retired.Error()
 	}
 	return report, nil
 }

@@ -18,7 +18,7 @@ func CheckCluster(found *Findings, view survey.Result, probes []Probe) {
 		found.ok("server", "%s serves clients", report.Node)
 	}
 	CheckOtherServers(found, view)
-	if isRetired(report) {
+	if survey.IsRetired(report) {
 		return // the other checks would advise the operator to repair this cluster
 	}
 	checkNumbers(found, report)

@@ -14,11 +14,6 @@ const checkLinks = "check the network between their peer ports; distant members 
 // maxLag is the number of log entries that a member may lack without a warning.
 const maxLag = 1000
 
-// isRetired looks only at the beginning of the problem, because the advice differs between releases.
-func isRetired(report *zookeeper.ClusterReport) bool {
-	return strings.HasPrefix(report.Problem, "the cluster is retired")
-}
-
 // CheckOtherServers checks the servers that have answered besides the source of the report. A server that does not serve
 // is a problem only if the user has given no server that does.
 func CheckOtherServers(found *Findings, view survey.Result) {

@@ -21,7 +21,8 @@ func checkProbes(found *Findings, probes []Probe) {
 	for i := range probes {
 		p := &probes[i]
 		if p.Error != "" {
-			found.warn("admin", "if this lasts, read the member's log, and check that its admin port is reachable", "%s could not be checked: %s", p.ID, p.Error)
+			help := cmp.Or(p.Help, "if this lasts, read the member's log, and check that its admin port is reachable")
+			found.warn("admin", help, "%s could not be checked: %s", p.ID, p.Error)
 			continue
 		}
 		if least == nil || p.ClockOffset < least.ClockOffset {

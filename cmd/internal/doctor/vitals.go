@@ -88,6 +88,7 @@ type Frontend struct {
 type Probe struct {
 	ID          string        `json:"id"`
 	Error       string        `json:"error,omitempty"`   // why the vitals are missing
+	Help        string        `json:"-"`                 // what to do about Error; "" for the usual advice
 	ClockOffset time.Duration `json:"clock_offset_ns"`   // how far the member's clock is ahead of the one that asked
 	Partial     bool          `json:"partial,omitempty"` // see Redacted
 	Vitals

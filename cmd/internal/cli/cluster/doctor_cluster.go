@@ -36,14 +36,14 @@ func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) (vi
 	if err := awaitCluster(ctx, env); err != nil {
 		return view, nil, cli.AdviseTLS(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
+	probing, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	if view, err = env.Conn.Examine(ctx); err != nil {
+	if view, err = env.Conn.Examine(probing); err != nil {
 		return view, nil, cli.AdviseTLS(err)
 	}
 	p := newProber(env, view)
-	probes = p.awaitFrontends(ctx)
-	p.nameRules(ctx, probes)
+	probes = p.awaitFrontends(probing)
+	p.nameRules(probing, probes)
 	doctor.CheckCluster(found, view, probes)
 	if slices.ContainsFunc(probes, func(p doctor.Probe) bool { return p.ID == view.Report.Node && len(p.Certificates) > 0 }) {
 		return view, probes, nil
@@ -87,6 +87,8 @@ func checkServedCertificates(ctx context.Context, conn *cli.Connection, found *d
 	if err != nil || config.TLS == nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, conn.Timeout) // its own, or the client port gets the blame for a slow admin port
+	defer cancel()
 	raw, err := network.Dial(ctx, server, config.TLS)
 	if err != nil {
 		return err
@@ -137,34 +139,84 @@ func (p prober) awaitFrontends(ctx context.Context) []doctor.Probe {
 	return probes
 }
 
+// headStart is how long the prober waits for the first admin port alone. Then it also tries those of the other members.
+const headStart = time.Second
+
 // all returns a probe of each member that runs. The server of the report asks the others through the peer port, so their
 // admin ports may be closed to this machine. all reads those ports only for what is missing, as with members of an earlier
-// release.
+// release, or if the first port is silent.
 func (p prober) all(ctx context.Context) []doctor.Probe {
-	relayed, own := p.readVitals(ctx, p.admin(ctx), p.report)
 	running := slices.DeleteFunc(slices.Clone(p.report.Members), func(m zookeeper.MemberReport) bool { return m.Problem != "" })
-	probes := make([]doctor.Probe, len(running))
+	probes, admin := make([]doctor.Probe, len(running)), p.admin(ctx)
+	reached := make(chan error, 1)
+	go func() { reached <- p.reach(ctx, admin, p.report) }()
+	var relayed []doctor.Probe
+	var own doctor.Probe
+	read := func(err error) {
+		if err != nil {
+			own = unchecked(p.report.Node, err)
+		} else {
+			relayed, own = p.readVitals(ctx, admin, p.report)
+		}
+	}
+	find := func(id string) int {
+		return slices.IndexFunc(relayed, func(r doctor.Probe) bool { return r.ID == id && r.Error == "" })
+	}
+	isSlow := false
+	select {
+	case err := <-reached:
+		read(err)
+	case <-time.After(headStart):
+		isSlow = true
+	}
 	var asking sync.WaitGroup
 	for i, m := range running {
-		switch at := slices.IndexFunc(relayed, func(r doctor.Probe) bool { return r.ID == m.ID && r.Error == "" }); {
-		case m.ID == p.report.Node:
-			probes[i] = own
-		case at >= 0:
-			probes[i] = relayed[at]
-		default:
+		if m.ID != p.report.Node && find(m.ID) < 0 {
 			asking.Go(func() { probes[i] = p.other(ctx, &m) })
 		}
 	}
+	if isSlow {
+		read(<-reached)
+	}
 	asking.Wait()
+	for i, m := range running {
+		if at := find(m.ID); m.ID == p.report.Node {
+			probes[i] = own
+		} else if at >= 0 {
+			probes[i] = relayed[at]
+		}
+	}
 	return probes
 }
 
-// admin returns the admin port of the server that sent the report.
+// admin returns the admin port of the server that sent the report, or "" if that port is not known.
 func (p prober) admin(ctx context.Context) string {
 	if p.env.Admin.Explicit && !p.passedOver {
 		return p.env.Admin.Named(ctx)
 	}
 	return cli.ReachableAddress(p.report.Admin, p.server)
+}
+
+// reach returns an error if the admin port of the server that sent a report is off, unknown or silent.
+func (p prober) reach(ctx context.Context, admin string, report *zookeeper.ClusterReport) error {
+	switch {
+	case cli.IsAdminOff(report):
+		return cli.ErrAdminOff
+	case admin == "":
+		return errors.New("it does not say where its admin port is: add conf to zookeeper.four_letter_words, or use --admin")
+	}
+	return p.env.Admin.Reach(ctx, admin)
+}
+
+// unchecked returns the probe of a member whose vitals cannot be read.
+func unchecked(id string, cause error) doctor.Probe {
+	probe := doctor.Probe{ID: id, Error: cause.Error()}
+	if errors.Is(cause, cli.ErrAdminOff) {
+		probe.Help = "to check its disk, memory, certificates and backups, set listen.admin, and restart the member"
+	} else if errors.Is(cause, cli.ErrSilent) {
+		probe.Help = "check the firewall in front of that port, or name another way to it with --admin HOST:PORT"
+	}
+	return probe
 }
 
 // mayLogIn reports whether the user's login may go to the admin port. It may not if that port replaces --admin, which can be
@@ -174,6 +226,9 @@ func (p prober) mayLogIn() bool { return !p.env.Admin.Explicit || !p.passedOver 
 // nameRules adds to the probes what the login may read of the rules. Without an answer, the probes stay as they are.
 func (p prober) nameRules(ctx context.Context, probes []doctor.Probe) {
 	if p.report.Problem != "" || !p.mayLogIn() || !slices.ContainsFunc(probes, doctor.Probe.HasRuleAdvice) { // a login may need a quorum
+		return
+	}
+	if slices.ContainsFunc(probes, func(own doctor.Probe) bool { return own.ID == p.report.Node && own.Error != "" }) {
 		return
 	}
 	var readable []doctor.ReadableRule
@@ -194,7 +249,11 @@ func (p prober) other(ctx context.Context, m *zookeeper.MemberReport) doctor.Pro
 	if m.Clients == "" || err != nil || report.Node != m.ID {
 		return doctor.Probe{ID: m.ID, Error: fmt.Sprintf("%s cannot be asked at %q", m.ID, m.Clients)}
 	}
-	_, own := p.readVitals(ctx, cli.ReachableAddress(report.Admin, m.Clients), report)
+	admin := cli.ReachableAddress(report.Admin, m.Clients)
+	if err := p.reach(ctx, admin, report); err != nil {
+		return unchecked(m.ID, err)
+	}
+	_, own := p.readVitals(ctx, admin, report)
 	return own
 }
 
@@ -203,7 +262,7 @@ func (p prober) other(ctx context.Context, m *zookeeper.MemberReport) doctor.Pro
 func (p prober) readVitals(ctx context.Context, admin string, report *zookeeper.ClusterReport) (all []doctor.Probe, own doctor.Probe) {
 	offset, files, err := p.readMetrics(ctx, admin)
 	if err != nil {
-		return nil, doctor.Probe{ID: report.Node, Error: err.Error()}
+		return nil, unchecked(report.Node, fmt.Errorf("its admin port: %w", cli.Fail(err)))
 	}
 	own = doctor.Probe{ID: report.Node, ClockOffset: offset}
 	if p.env.Admin.GetJSON(ctx, admin, "/vitals", &all) != nil { // release 0.2.0 has no such page
@@ -223,7 +282,7 @@ func (p prober) readVitals(ctx context.Context, admin string, report *zookeeper.
 		err = fmt.Errorf("%s is the admin port of another server", admin)
 	}
 	if err != nil {
-		return nil, doctor.Probe{ID: report.Node, Error: err.Error()}
+		return nil, unchecked(report.Node, err)
 	}
 	return all, own
 }

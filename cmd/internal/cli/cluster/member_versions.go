@@ -22,8 +22,12 @@ const versionsTimeout = 2 * time.Second
 func fetchVersions(ctx context.Context, env *cli.Env, view survey.Result) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, versionsTimeout)
 	defer cancel()
+	admin := newProber(env, view).admin(ctx)
+	if admin == "" {
+		return nil
+	}
 	var probes []doctor.Probe
-	err := env.Admin.GetJSON(ctx, newProber(env, view).admin(ctx), "/vitals", &probes)
+	err := env.Admin.GetJSON(ctx, admin, "/vitals", &probes)
 	if err != nil || !slices.ContainsFunc(probes, func(p doctor.Probe) bool { return p.Instance == view.Report.Instance }) {
 		return nil
 	}
