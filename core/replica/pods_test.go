@@ -137,7 +137,7 @@ func TestAPodWithADamagedVolumeNamesTheNextStep(t *testing.T) {
 		if err := os.RemoveAll(filepath.Join(n.cfg.Dir, "wal")); err != nil {
 			t.Fatal(err)
 		}
-		if err := p.open(n); err == nil || !strings.HasSuffix(err.Error(), "delete its volume and the pod") {
+		if err := p.open(n); err == nil || !strings.HasSuffix(err.Error(), "keep a copy of its volume, and then delete the volume and the pod") {
 			t.Fatalf("the pod starts with %v", err)
 		}
 		p.loseVolumes(1)

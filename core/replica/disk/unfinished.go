@@ -34,7 +34,7 @@ func refuseUnfinished(dir string) error {
 		return fmt.Errorf("the rescue of %s has not finished: delete nothing, and run 'grove backup rescue' again", dir)
 	}
 	if _, err := os.Lstat(filepath.Join(dir, unfinishedName)); err == nil {
-		return fmt.Errorf("the restore into %s has not finished: empty the folder, and restore the backup again", dir)
+		return fmt.Errorf("the restore into %s has not finished: move the contents of the folder away, and restore the backup again", dir)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ var (
 	ErrOtherCluster = errors.New("this node belongs to another cluster")
 	// ErrRemoved is the reason why a node has no leader when it is not a member any more.
 	ErrRemoved = errors.New("this node was removed from the cluster. To add it again, start it with cluster.join and the peer port of a member; " +
-		"otherwise stop it and delete its data folder")
+		"otherwise stop it and move its data folder away")
 
 	// errBehind is the refusal of a vote for now.
 	errBehind = errors.New("the member has not copied the log yet")

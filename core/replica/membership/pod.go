@@ -87,7 +87,8 @@ func (p *pod) checkRecord(wanted cluster.Wanted) error {
 		return nil
 	}
 	return fmt.Errorf("%w: its volume has cluster %v, and the ConfigMap %s names %v. If this volume has the right data, "+
-		"as after a restore, empty the volumes of the other cluster and run: %s. If the other pods serve the right data, delete this volume and the pod",
+		"as after a restore, keep a copy of the other cluster's volumes, delete those volumes, and run: %s. "+
+		"If the other pods serve the right data, keep a copy of this volume, and then delete the volume and the pod",
 		ErrOtherCluster, p.Port.Cluster(), p.Pods.ConfigMap(), wanted.Cluster, p.forgetCommand())
 }
 

@@ -147,7 +147,7 @@ func (r rollCall) describeAbsent() string {
 	advice := "Restore the same backup on them, and start them"
 	for _, p := range r.all {
 		if p.id != 0 && !p.unused {
-			advice = "To go back to this backup, restore it on them too. To keep their data, start this node on an empty data folder"
+			advice = "To go back to this backup, restore it on them too. To keep their data, move the data folder of this node away, and restart it"
 		}
 		switch {
 		case r.isReady(p):

@@ -157,7 +157,7 @@ func rescueWarnings(self cluster.Member, pods *cluster.StatefulSet) []string {
 		leaseWarning,
 	}
 	if pods != nil {
-		warnings = append(warnings, fmt.Sprintf("before you start %s, delete the volumes of the other pods, and run: "+
+		warnings = append(warnings, fmt.Sprintf("before you start %s, keep a copy of the volumes of the other pods, delete those volumes, and run: "+
 			`kubectl patch configmap %s -p '{"data":null}'`, self.ID, pods.ConfigMap()))
 	}
 	return warnings

@@ -70,7 +70,8 @@ func (in *initializer) removeMemberCommand() *cobra.Command {
 				return "", err
 			}
 			in.warnIfEven(len(f.Members()))
-			return "Delete the folder of " + args[0] + " here and on its host: its certificate stays valid, and it has the users' passwords.", nil
+			return "Delete the folder of " + args[0] + " here and on its host: its certificate stays valid, and it has the users' passwords.\n" +
+				"If the folder has the member's data directory, move that away first.", nil
 		}),
 	}
 }

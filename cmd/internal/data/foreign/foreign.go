@@ -34,7 +34,7 @@ func recognize(dir string) (owner, remedy string) {
 	const restore = "run 'grove snapshot restore %s --data NEW', and set data.dir to NEW"
 	switch {
 	case isEtcd(dir):
-		return "etcd", "set data.dir to an empty folder, and copy the keys from the running etcd with 'grove etcd copy'"
+		return "etcd", "set data.dir to another folder, and copy the keys from the running etcd with 'grove etcd copy'"
 	case isKeeper(dir):
 		return "ClickHouse Keeper", "start Keeper, " + fmt.Sprintf(restore, "--keeper HOST:PORT")
 	case !isZooKeeper(dir):

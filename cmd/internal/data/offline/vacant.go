@@ -26,7 +26,7 @@ func Vacant(dir string) error {
 	case errors.Is(err, os.ErrNotExist):
 		return nil
 	case err == nil && len(there) > 0:
-		return fmt.Errorf("%s is not empty: restore needs an empty directory", dir)
+		return fmt.Errorf("%s is not empty: move its contents away, or restore into another directory", dir)
 	}
 	return err
 }
