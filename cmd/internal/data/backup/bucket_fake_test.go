@@ -24,7 +24,7 @@ type fakeBucket struct {
 	objects  map[string][]byte
 	fails    func(step string) bool // the steps are read, put, confirm and delete
 	uploaded int
-	sent     int    // the bytes that downloads have asked for, even if nobody has read them
+	sent     int    // the bytes that downloads have asked for, even if the command has not read them
 	archived string // an object that cannot be downloaded
 }
 

@@ -232,10 +232,11 @@ func TestSlowCommandsStopReplacingEachOther(t *testing.T) {
 		p.second.end()
 		p.first.end()
 		slow := &link{fakeBucket: p.bucket, delay: 8 * time.Second}
-		current := p.followThrough(slow)
 		p.cfg.TakeOver = true
-		var zxids []int64
 		earlier, starts := p.followThrough(slow), 1
+		time.Sleep(time.Second)
+		current := p.followThrough(slow)
+		var zxids []int64
 		for quiet := 0; quiet < 60; quiet++ {
 			zxids = p.writeFor(5 * time.Second)
 			if earlier.noted("has taken over") > 0 {

@@ -116,7 +116,7 @@ func (b *Bucket) Delete(ctx context.Context, name string) error {
 	return err
 }
 
-// Get reads an object from an offset. A store sends and bills bytes that nobody reads, so a caller that needs only a part
+// Get reads an object from an offset. A store sends and bills unread bytes too, so a caller that needs only a part
 // names its length; 0 means all. A store may ignore the length.
 func (b *Bucket) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	var options minio.GetObjectOptions
