@@ -48,6 +48,8 @@ var faults = []fault{
 	{"lock holder cut off", 4, 2, true, (*script).cutOffHolder},
 	{"replace a voter", 6, 1, true, (*script).replaceVoter},
 	{"hung leader", 2, 3, true, (*script).hangLeader},
+	{"silent in a message", 4, 3, true, (*script).silenceInMessage},
+	{"silent in a snapshot", 8, 3, true, (*script).silenceInSnapshot},
 	{"failed handover", 4, 2, true, (*script).failHandover},
 	{"stalling disks", 1, 1, true, (*script).stallDisks},
 	{"damage while stopped", 3, 1, true, (*script).damageStopped},

@@ -32,6 +32,7 @@ var plantedBugs = []struct{ name, failure string }{
 	{"snapshot-ahead", "a snapshot has the wrong index"},
 	{"log-without-sync", "applied without a majority"},
 	{"start-without-sync", "applied without a majority"},
+	{"wait-for-silent-sender", "no write for .* fell silent"},
 	{"vote-after-damage", "two entries for one index"},
 }
 

@@ -1,7 +1,10 @@
 package coretest
 
 import (
+	"bytes"
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -11,6 +14,7 @@ import (
 
 const (
 	failoverTime = 5 * time.Second        // from a hang of the leader's disk until the cluster writes again
+	silenceTime  = 10 * time.Second       // from the last byte of a member that falls silent until the others write again
 	stallTime    = 500 * time.Millisecond // the longest write of a disk that is only slow
 )
 
@@ -41,6 +45,81 @@ func (s *script) hangLeader(i int) {
 		}
 		s.sleep(0, 50*time.Millisecond)
 	}
+}
+
+// silenceInMessage lets a node fall silent in the middle of one of its next messages, of any kind.
+func (s *script) silenceInMessage(i int) {
+	if !s.settle() {
+		return
+	}
+	name, skipped, share := s.Name(i), s.rand.IntN(30), s.rand.Float64()
+	paused := s.PauseWithin(func(from string, data []byte) int {
+		if from != name {
+			return 0
+		}
+		skipped--
+		if skipped >= 0 {
+			return 0
+		}
+		return int(share * float64(len(data)))
+	})
+	s.burst()
+	s.writeBesideSilence(paused, "a message", i)
+}
+
+// silenceInSnapshot lets the leader fall silent once it has announced a snapshot to a voter that the others then need.
+func (s *script) silenceInSnapshot(i int) {
+	if !s.settle() {
+		return
+	}
+	away := s.others(s.leaderOr(i))[0]
+	s.Stop(away)
+	if conn := s.open(s.others(away)[0]); conn != nil {
+		for i := range 80 { // enough entries for a snapshot, and enough bytes for another file of the log
+			op := create(fmt.Sprintf("/unnoticed-%d-%d", len(s.played), i))
+			op.Data = make([]byte, segment/20)
+			exchange(s.t.Context(), conn, []sdk.Op{op})
+		}
+		_ = conn.Close() // never fails
+	}
+	s.sleep(time.Second, 1100*time.Millisecond) // until the others have written a snapshot
+	paused := s.PauseWithin(func(_ string, data []byte) int {
+		if bytes.Contains(data, []byte("SnapshotVersion")) { // a field of raft's request
+			return len(data)
+		}
+		return 0
+	})
+	s.Start(away)
+	s.writeBesideSilence(paused, "a snapshot", away)
+}
+
+// writeBesideSilence waits until a voter has fallen silent, and then for a write of the others. It stops as many further
+// voters as a majority can spare, but not the node that is kept.
+func (s *script) writeBesideSilence(paused <-chan string, within string, kept int) {
+	var silent int
+	select {
+	case name := <-paused:
+		silent = s.voterNamed(name, kept)
+	case <-time.After(3 * time.Second):
+		return
+	}
+	began := time.Now()
+	s.note("%s falls silent within %s", s.Name(silent), within)
+	if s.rand.IntN(2) == 0 {
+		s.pause(silent) // otherwise only its site is cut off
+	}
+	spare := s.others(silent, kept)[:(len(s.voters)-1)/2-1]
+	for _, i := range spare {
+		s.pause(i)
+	}
+	for !s.writes(s.others(slices.Concat(spare, []int{silent})...)[0]) {
+		if time.Since(began) > silenceTime {
+			s.t.Errorf("no write for %v after %s fell silent", silenceTime, s.Name(silent))
+			return
+		}
+		s.sleep(0, 50*time.Millisecond)
+	}
+	s.note("the others write again")
 }
 
 // writes reports whether a node opens a session and closes it soon. Both are writes.

@@ -25,6 +25,7 @@ type symptoms struct {
 	outOfReach     bool          // the leader and the voters that can reach it are no majority
 
 	// On a follower:
+	unheard   bool      // no heartbeats arrive, although raft may be too busy to notice that
 	confirmed time.Time // when it sent the last report that the leader has confirmed
 	recent    time.Time // the same for the last report whose confirmation names an entry that it has applied
 }
@@ -119,6 +120,8 @@ func (d *diagnosis) judgeFollower(now time.Time, s symptoms) verdict {
 		return verdict{trouble: Behind, stops: true}
 	case was != CannotReachLeader && was != Behind && min(age, now.Sub(d.hopeful)) < stale:
 		return verdict{}
+	case s.unheard:
+		return verdict{trouble: NoQuorum, stops: true}
 	case now.Sub(s.confirmed) >= stale/2:
 		return verdict{CannotReachLeader, true, peer.Condition{CutOff: true}}
 	}

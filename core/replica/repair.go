@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -65,7 +66,9 @@ func (c *copier) copyState(ctx context.Context, bytes int64) error {
 	if id == "" || string(id) == c.raft.id {
 		return peer.ErrNoLeader
 	}
-	meta, content, err := c.port.SnapshotOf(ctx, cluster.Member{ID: string(id), Addr: string(addr)})
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	meta, content, err := c.askForSnapshot(ctx, giveUp, cluster.Member{ID: string(id), Addr: string(addr)})
 	if err != nil {
 		return err
 	}
@@ -80,6 +83,23 @@ func (c *copier) copyState(ctx context.Context, bytes int64) error {
 		return fmt.Errorf("copy the snapshot of %s: %w", id, err)
 	}
 	return c.fsm.reload(c.store.Snapshots(), meta.Index, c.store.GetLog)
+}
+
+// askForSnapshot waits until the leader begins to send. The leader writes the snapshot first, which can take minutes, so
+// only the end of its heartbeats shows that it has fallen silent. A goroutine watches for that, and ends with the call.
+func (c *copier) askForSnapshot(ctx context.Context, giveUp func(), leader cluster.Member) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	waiting, stop := context.WithCancel(ctx)
+	defer stop()
+	watching.Go(func() {
+		for sleep.For(waiting, watchInterval) {
+			if _, id := c.raft.LeaderWithID(); string(id) != leader.ID {
+				giveUp()
+			}
+		}
+	})
+	return c.port.SnapshotOf(ctx, leader)
 }
 
 // storeSnapshot adds a snapshot to those on disk. A restart loads it from there.

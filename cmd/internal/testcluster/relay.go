@@ -20,6 +20,10 @@ type LinkRules struct {
 	// they do when TCP has sent them again.
 	Holds func(r Route, sender int) bool
 
+	// Splits reports whether the relay passes on the first half of some bytes before it asks Holds about the rest. It needs
+	// Holds. The calls of all rules follow each other.
+	Splits func(r Route, sender, bytes int) bool
+
 	// Leads returns the node that opener reaches at the address of another one.
 	Leads func(opener, addressed int) int
 }
@@ -202,11 +206,17 @@ func (r *Relay) carry(c *relayed, from, to net.Conn) {
 	buffer := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(buffer)
+		data := buffer[:n]
 		r.pass(c, from)
+		if n > 1 && r.splits(c, from, n) {
+			_, _ = line.Write(data[:n/2])
+			data = data[n/2:]
+			r.pass(c, from)
+		}
 		if err != nil {
 			break
 		}
-		_, _ = line.Write(buffer[:n]) // if it fails, the other direction reads the end and passes it on
+		_, _ = line.Write(data) // if it fails, the other direction reads the end and passes it on
 	}
 	line.drain()
 	r.mu.Lock()
@@ -219,15 +229,25 @@ func (r *Relay) pass(c *relayed, from net.Conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for {
-		sender := c.Acceptor
-		if from == c.near {
-			sender = c.Opener
-		}
-		if _, open := r.open[c]; !open || r.rules.Holds == nil || !r.rules.Holds(c.Route, sender) {
+		if _, open := r.open[c]; !open || r.rules.Holds == nil || !r.rules.Holds(c.Route, c.sender(from)) {
 			return
 		}
 		r.changed.Wait()
 	}
+}
+
+func (r *Relay) splits(c *relayed, from net.Conn, bytes int) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.rules.Splits != nil && r.rules.Splits(c.Route, c.sender(from), bytes)
+}
+
+// sender returns the node at one end of the connection. The caller holds the relay's mu.
+func (c *relayed) sender(end net.Conn) int {
+	if end == c.near {
+		return c.Opener
+	}
+	return c.Acceptor
 }
 
 // close ends all connections, and waits for the goroutines of the relay.

@@ -84,7 +84,7 @@ func (f *Forwarder) run(ctx context.Context, pause time.Duration) {
 	if conn == nil {
 		return
 	}
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // ends the read below
+	defer context.AfterFunc(ctx, func() { abort(conn) })() // ends the read below
 	f.setReady()
 	var writer sync.WaitGroup
 	writer.Go(func() { f.write(conn) })
@@ -93,7 +93,7 @@ func (f *Forwarder) run(ctx context.Context, pause time.Duration) {
 		err = errors.New("the leader sent an unexpected byte")
 	}
 	f.breakOff(fmt.Errorf("stream to the leader: %w", err))
-	_ = conn.Close() // ends a write that waits for the leader
+	abort(conn) // ends a write that waits for the leader
 	writer.Wait()
 }
 

@@ -83,7 +83,7 @@ func (p *Port) giveToRaft(conn net.Conn) {
 		return
 	}
 	select {
-	case p.raftConns <- conn:
+	case p.raftConns <- p.receiving(conn):
 	case <-p.ctx.Done():
 		_ = conn.Close()
 	}

@@ -33,19 +33,20 @@ func (p *Port) FetchSnapshot(ctx context.Context, addr string) (*raft.SnapshotMe
 }
 
 // SnapshotOf asks the leader for a snapshot. The leader writes it first, which takes as long as its data needs. The reader
-// ends with the port.
+// ends with ctx and with the port, and when the leader falls silent.
 func (p *Port) SnapshotOf(ctx context.Context, leader cluster.Member) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	conn, err := p.dial(ctx, kindSnapshot, leader, greetTimeout)
 	if err != nil {
 		return nil, nil, explainHangUp(err)
 	}
-	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	meta, err := readSnapshotMeta(conn)
+	stop := context.AfterFunc(ctx, func() { abort(conn) })
+	content := p.receiving(conn)
+	meta, err := readSnapshotMeta(content)
 	if err != nil {
 		stop()
 		return nil, nil, errors.Join(fmt.Errorf("ask %s for a snapshot: %w", leader.Addr, err), conn.Close())
 	}
-	return meta, conn, nil
+	return meta, content, nil
 }
 
 func readSnapshotMeta(r io.Reader) (*raft.SnapshotMeta, error) {
@@ -76,16 +77,17 @@ type SnapshotRequest struct{ conn net.Conn }
 // From is the address of the node, for messages.
 func (r *SnapshotRequest) From() string { return r.conn.RemoteAddr().String() }
 
-// Send sends a snapshot.
+// Send sends a snapshot. It gives up if the node stops reading.
 func (r *SnapshotRequest) Send(meta *raft.SnapshotMeta, content io.Reader) error {
 	text, err := json.Marshal(meta)
 	if err != nil {
 		return err
 	}
-	if _, err := r.conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(text))), text...)); err != nil {
+	to := steadyWriter{r.conn}
+	if _, err := to.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(text))), text...)); err != nil {
 		return err
 	}
-	_, err = io.Copy(r.conn, content)
+	_, err = io.Copy(to, content)
 	return err
 }
 

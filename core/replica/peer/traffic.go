@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"crypto/tls"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -53,11 +52,8 @@ func (c *portConn) Write(b []byte) (int, error) {
 
 // countFor makes a connection of the port count for a member.
 func (p *Port) countFor(id string, conn net.Conn) {
-	if secure, ok := conn.(*tls.Conn); ok {
-		conn = secure.NetConn()
-	}
-	own, ok := conn.(*portConn)
-	if !ok {
+	own := portConnOf(conn)
+	if own == nil {
 		return
 	}
 	own.traffic.Store(p.Traffic(id))

@@ -1,6 +1,8 @@
 package peer
 
 import (
+	"time"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/internal/planted"
@@ -29,6 +31,7 @@ func (t *Transport) SetHeartbeatHandler(besideMain func(raft.RPC)) {
 // answerHeartbeat replies to a heartbeat of the present term, and leaves any other to raft.
 func (t *Transport) answerHeartbeat(heartbeat raft.RPC) {
 	req, l := heartbeat.Command.(*raft.AppendEntriesRequest), t.local.Load()
+	t.lastHeartbeat.Store(new(time.Now()))
 	condition := t.ownCondition()
 	if condition.DiskHangs {
 		heartbeat.Respond(new(raft.AppendEntriesResponse), errDiskHangs)

@@ -86,6 +86,9 @@ type line struct {
 	closed  bool        // the writer has closed its socket
 	busy    bool        // a write has begun, and the next one must wait
 
+	trigger *trigger // fires when ahead parts have arrived; nil: none
+	ahead   int
+
 	reading, writing waiter
 }
 
@@ -116,6 +119,11 @@ func (l *line) arrive() {
 	l.conn.mu.Lock()
 	defer l.conn.mu.Unlock()
 	l.moving, l.arrived = false, true
+	l.ahead--
+	if l.trigger != nil && l.ahead == 0 {
+		l.conn.network.fire(l.trigger, l.way.from)
+		l.trigger = nil
+	}
 	if l.back().closed {
 		l.conn.end()
 	}

@@ -25,6 +25,7 @@ type Network struct {
 	links     map[string]*link            // to nodes with a limited bandwidth
 	conns     map[*connection]struct{}
 	changed   chan struct{} // closed when cuts have changed
+	trigger   *trigger      // see PauseWithin; nil: none
 	rand      *rand.Rand
 
 	latency atomic.Int64   // see SetLatency
@@ -75,6 +76,44 @@ func (n *Network) CutDialed(from, to string) {
 // Pause stops everything from and to a node.
 func (n *Network) Pause(name string) { n.change(func() { n.paused[name] = true }) }
 
+// trigger pauses a node in the middle of a write.
+type trigger struct {
+	offset func(from string, data []byte) int
+	paused chan string // of capacity one
+}
+
+// PauseWithin pauses the sender of the next write for which offset returns more than 0, as soon as that many bytes of the
+// write have arrived. The channel then gets the name of the sender. Calls of offset do not overlap.
+func (n *Network) PauseWithin(offset func(from string, data []byte) int) <-chan string {
+	t := &trigger{offset, make(chan string, 1)}
+	n.change(func() { n.trigger = t })
+	return t.paused
+}
+
+// pull returns the trigger that a write sets off, and the bytes that still arrive. It returns nil for any other write.
+func (n *Network) pull(from string, data []byte) (t *trigger, offset int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if t = n.trigger; t == nil || t.offset == nil {
+		return nil, 0
+	}
+	if offset = t.offset(from, data); offset <= 0 {
+		return nil, 0
+	}
+	t.offset = nil
+	return t, offset
+}
+
+// fire pauses the sender that has set off a trigger, unless Heal has removed the trigger.
+func (n *Network) fire(t *trigger, from string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.trigger == t {
+		n.trigger, n.paused[from] = nil, true
+		t.paused <- from
+	}
+}
+
 // Resume ends the pause of a node.
 func (n *Network) Resume(name string) { n.change(func() { delete(n.paused, name) }) }
 
@@ -112,6 +151,7 @@ func (n *Network) Limit(name string, bytesPerSecond int) {
 // Heal ends all cuts, pauses, redirections, delays and limits.
 func (n *Network) Heal() {
 	n.change(func() {
+		n.trigger = nil
 		clear(n.cuts)
 		clear(n.dialCuts)
 		clear(n.paused)

@@ -66,6 +66,12 @@ func (s socket) Write(p []byte) (n int, err error) {
 			continue
 		}
 		part := p[n:min(len(p), n+maxPart)]
+		if t, offset := s.conn.network.pull(out.way.from, part); t != nil {
+			part, out.trigger, out.ahead = part[:offset], t, len(out.parts)+1
+			if out.arrived {
+				out.ahead--
+			}
+		}
 		out.parts, n = append(out.parts, bytes.Clone(part)), n+len(part)
 		out.due = append(out.due, time.Now().Add(s.conn.network.oneWay(out.way)))
 		out.advance()

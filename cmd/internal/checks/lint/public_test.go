@@ -71,6 +71,8 @@ var addedNames = map[string]string{
 	"core/feed.Window.ZxidAt":                        "the change log, in another package, finds a time in the window",
 	"core/replica/peer.Contact.RoundTrip":            "package replica decides whether entries overlap",
 	"core/replica/peer.Transport.AnnounceStoredAfar": "package replica sends the stored notices",
+	"core/replica/peer.Transport.LastHeartbeat":      "the watchdog in package replica tells a silent leader from an unreachable leader",
+	"core/replica/simnet.Network.PauseWithin":        "the simulation is in another package",
 	"core/replica/simnet.Network.SetDistance":        "the simulation is in another package",
 	"wasm.Validator.NeedsSettings":                   "package admit refuses a rule without settings",
 }

@@ -30,6 +30,8 @@ a name with * to make the fault only there. The run lasts until each fault was m
   damage-running *             change the bit while the node runs, and restart it later
   no-send *, no-receive *      hold back what a node sends to the others, or what they send to it
   no-connect *, no-accept *    hold back the connections that a node opens, or those that it accepts
+  silent-message *             cut a node off in the middle of a message, until the others write (3 nodes or more)
+  silent-snapshot              do that to the leader in the middle of a snapshot (3 nodes or more, not with --whole)
   wrong-address *              lead the address of a node to another member
   wrong-address-split          do that for the leader alone, and cut it off with a minority (5 nodes or more)
   remove-member *, add-member  change the members, and change them back

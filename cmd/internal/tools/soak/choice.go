@@ -47,7 +47,7 @@ func (f fault) word() string { return strings.Fields(f.name)[0] }
 // choosable are the faults that Config.Faults can name.
 var choosable = slices.Concat(faults,
 	atBoth(fault{name: "long-pause", do: (*cluster).suspend, undo: (*cluster).resume, lasts: pastSessions}),
-	diskFaults, damageFaults, linkFaults, memberFaults, wholeFaults)
+	diskFaults, damageFaults, linkFaults, silentFaults, memberFaults, wholeFaults)
 
 // aimed are kill, stop and pause with a target. Only their full names choose them.
 var aimed = slices.Concat(atBoth(faults[0]), atBoth(faults[1]), atBoth(faults[2]))
@@ -69,7 +69,10 @@ func choose(names []string, nodes int, whole bool) ([]fault, error) {
 			if f.whole && !whole && name != "all" {
 				return nil, fmt.Errorf("--faults: %s needs --whole", name)
 			}
-			if nodes < f.nodes || f.whole && !whole {
+			if f.notWhole && whole && name != "all" {
+				return nil, fmt.Errorf("--faults: %s does not work with --whole", name)
+			}
+			if nodes < f.nodes || f.whole && !whole || f.notWhole && whole {
 				continue
 			}
 			possible = true

@@ -24,7 +24,7 @@ type fault struct {
 	nodes                  int
 	strace, relay, members bool
 	ownRelease             bool // the node must run this release
-	whole                  bool // Config.Whole
+	whole, notWhole        bool // Config.Whole
 }
 
 func needsStrace(f fault) bool  { return f.strace }
