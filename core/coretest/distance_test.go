@@ -132,3 +132,84 @@ func TestDistance(t *testing.T) {
 		stop()
 	})
 }
+
+// A layout has a leader with a near majority, and one member far beyond that majority.
+type layout struct {
+	name      string
+	near, far time.Duration // round trips from the leader
+	timeout   time.Duration // of elections, as the manual advises for the longest round trip
+	observer  bool          // the far member is the fourth, and has no vote
+}
+
+var layouts = []layout{
+	{"two near sites and a far voter", 5 * time.Millisecond, 200 * time.Millisecond, 2 * time.Second, false},
+	{"two sites and a far voter", 10 * time.Millisecond, 200 * time.Millisecond, 2 * time.Second, false},
+	{"three unequal sites", 30 * time.Millisecond, 100 * time.Millisecond, time.Second, false},
+	{"one site and a far observer", 0, 100 * time.Millisecond, time.Second, true},
+}
+
+// open returns the cluster, its leader and its far member.
+func (l layout) open(t *testing.T) (d *distant, leader, far int) {
+	d = &distant{t: t, Cluster: Open(t, 1, 3, func(cfg *core.Config) { cfg.SegmentSize, cfg.ElectionTimeout = 1<<20, l.timeout })}
+	must(t, d.Serve(t.Context()))
+	leader = d.leader(t.Context())
+	far = (leader + 2) % 3
+	if l.observer {
+		var err error
+		far, err = d.Join()
+		must(t, err, d.Serve(t.Context()))
+	}
+	d.SetDistance(d.Name((leader+1)%3), l.near/2)
+	d.SetDistance(d.Name(far), l.far/2)
+	time.Sleep(90 * time.Second) // the estimate of a round trip rises slowly
+	return d, leader, far
+}
+
+// The farthest member gets every write half a round trip after the leader, however many entries the majority commits. After
+// an absence it catches up within a few round trips, while the writers go on. The simulated network can add half a round
+// trip, because a connection has at most ten writes on their way.
+func TestDistanceOfTheFarthestMember(t *testing.T) {
+	for _, l := range layouts {
+		t.Run(l.name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				d, leader, far := l.open(t)
+				defer d.Close()
+				setup := d.caller(leader)
+				defer setup.Close(t.Context())
+				d.do(setup, create("/n"))
+				stop := d.start(16, []int{leader}, max(l.near, 8*time.Millisecond), d.write)
+				defer stop()
+				time.Sleep(5 * l.far)
+				steady := d.lag(leader, far)
+
+				d.Stop(far)
+				time.Sleep(8 * l.far)
+				d.Start(far)
+				time.Sleep(15 * l.far)
+				returned := d.lag(leader, far)
+				t.Logf("lag in round trips: %.2f, and %.2f after an absence", float64(steady)/float64(l.far), float64(returned)/float64(l.far))
+				if most := l.far * 6 / 5; max(steady, returned) > most {
+					t.Errorf("the far member lags by %v, and by %v after an absence, want at most %v", steady, returned, most)
+				}
+			})
+		})
+	}
+}
+
+// lag returns the longest of some times from a commit at the leader until another member has applied it.
+func (d *distant) lag(leader, other int) (longest time.Duration) {
+	zxid := func(at int) int64 {
+		status, err := d.Node(at).Status(d.t.Context())
+		must(d.t, err)
+		return int64(status.Zxid)
+	}
+	for range 5 {
+		began, want := time.Now(), zxid(leader)
+		for zxid(other) < want && time.Since(began) < time.Second {
+			time.Sleep(2 * time.Millisecond)
+		}
+		longest = max(longest, time.Since(began))
+	}
+	return longest
+}

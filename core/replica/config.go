@@ -160,7 +160,7 @@ func (c *Config) applyDefaultsAndValidate() error {
 	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 10*time.Second)
 	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 64<<20)
 	c.SnapshotRetain = cmp.Or(c.SnapshotRetain, 2)
-	c.TrailingLogs = cmp.Or(c.TrailingLogs, 65536) // a minute of overlapping entries, at their shortest gap
+	c.TrailingLogs = cmp.Or(c.TrailingLogs, 65536) // two minutes of overlapping entries, at their shortest gap
 	c.ScrubInterval = cmp.Or(c.ScrubInterval, time.Hour)
 	c.SegmentSize = cmp.Or(c.SegmentSize, 64<<20)
 	c.MaxEntry = cmp.Or(c.MaxEntry, 512<<10)

@@ -259,16 +259,16 @@ func TestLeaderThatNobodyCanReachResigns(t *testing.T) {
 	})
 }
 
-// The follower gets heartbeats and confirmations, and writes fewer entries than the others commit.
+// The follower gets heartbeats and confirmations, and writes fewer bytes than the others commit.
 func TestFollowerThatIsBehindStopsServing(t *testing.T) {
 	t.Parallel()
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		slow := others[0]
 		slow.disk().Slow(1500 * time.Millisecond)
-		for range 4000 {
-			leader.propose(t, "a")
-			pass(2 * time.Millisecond)
+		for range 80 { // the follower writes 2 MiB at a time
+			leader.propose(t, strings.Repeat("a", 400<<10))
+			pass(100 * time.Millisecond)
 		}
 		slow.wantTrouble(t, Behind, errorsOf(slow))
 		if _, err := slow.log.Confirm(soon(t), nil); err != nil || slow.log.IsRecent() {

@@ -118,7 +118,7 @@ func (s *appendStream) noteAck(index uint64) {
 	for ; n < len(s.unacked) && s.unacked[n].index <= index; n++ {
 		s.acked = s.unacked[n].sent
 	}
-	if s.unacked = slices.Delete(s.unacked, 0, n); len(s.unacked) > 0 {
+	if s.unacked = s.unacked[n:]; len(s.unacked) > 0 {
 		s.expectAck(s.unacked[0].sent - s.acked)
 	} else {
 		_ = s.conn.SetReadDeadline(time.Time{})

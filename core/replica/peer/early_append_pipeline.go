@@ -28,6 +28,9 @@ func (t *Transport) AppendEntries(
 		return errSilent
 	}
 	limitMessage(req)
+	if t.appends.Load().followerIn(req.Term, id).hasEntry(req.PrevLogEntry) {
+		t.fillMessage(req)
+	}
 	limitCommit(req)
 	sent := time.Now()
 	err := t.named.AppendEntries(id, to, req, resp)
@@ -109,6 +112,7 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appe
 		}
 	}
 	limitMessage(req)
+	p.transport.fillMessage(req)
 	limitCommit(req)
 	p.settled, p.sent = settledAt(req), time.Now()
 	return p.AppendPipeline.AppendEntries(inPieces(req), resp)

@@ -266,17 +266,18 @@ func TestOnlyOwnEntriesAreSentEarly(t *testing.T) {
 	})
 }
 
-// The follower does not reply to a message, while the leader writes more entries. 64 entries, or 4 MiB, are on their way
-// to the follower, in messages of at most 2 MiB. Raft sends the later entries.
+// The follower does not reply to a message, while the leader writes more entries. 4 MiB are on their way to the follower,
+// in messages of at most 2 MiB. Each entry counts with its overhead. Raft sends the later entries.
 func TestSlowFollowerIsLeftToRaft(t *testing.T) {
 	for name, c := range map[string]struct {
-		size int
-		want []uint64 // the last entry of each message that waits
-	}{"entries": {0, []uint64{5 + 64}}, "bytes": {1 << 20, []uint64{6 + 2, 5 + 4}}} {
+		size  int
+		count uint64
+		want  []uint64 // the last entry of each message that waits
+	}{"entries": {0, 40000, []uint64{5 + 32768}}, "bytes": {1 << 20, 100, []uint64{6 + 2, 5 + 4}}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				e := startEarlyTest(t)
-				for i := range uint64(100) {
+				for i := range c.count {
 					e.transport.BeforeAppend([]*raft.Log{{Index: 6 + i, Term: 1, Data: make([]byte, c.size)}})
 					synctest.Wait() // the first entry is on its way
 				}
@@ -287,9 +288,9 @@ func TestSlowFollowerIsLeftToRaft(t *testing.T) {
 					e.wantSentEarly(t, sent+1, last)
 					sent = last
 				}
-				e.raftSends(t, sent+1, 105)
-				if !slices.Equal(e.inner.sent, []uint64{105}) {
-					t.Errorf("raft has sent messages up to %d, want one up to 105", e.inner.sent)
+				e.raftSends(t, sent+1, 5+c.count)
+				if !slices.Equal(e.inner.sent, []uint64{5 + c.count}) {
+					t.Errorf("raft has sent messages up to %d, want one up to %d", e.inner.sent, 5+c.count)
 				}
 				e.replies <- &raft.AppendEntriesResponse{Term: 1, Success: true}
 			})

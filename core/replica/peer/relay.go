@@ -22,7 +22,7 @@ type ack struct {
 
 // relay passes the early appends and commit notices of one leader to the raft of a follower, one message at a time. It
 // joins the messages that arrive meanwhile, so a follower with a slow disk writes many entries at once. The leader sends no
-// more while many entries are unacknowledged (maxEarlyEntries).
+// more while many bytes are unacknowledged (maxEarlyBytes).
 type relay struct {
 	filled chan struct{} // of capacity one: the queue has grown
 
