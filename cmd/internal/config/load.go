@@ -104,23 +104,30 @@ func (l *loader) readFile(name string) error {
 	if err != nil {
 		return fmt.Errorf("configuration: %w", err)
 	}
-	var values map[string]any
-	if err := decodeSettings(text, &values); err != nil {
-		return fmt.Errorf("configuration: file %s: %s", name, parse.OneLine(err))
-	}
-	origin := func(string) string { return "file " + name }
-	if key := duplicateKey(values, "", map[string]bool{}); key != "" {
-		return &keyError{key: key, origin: origin(key), err: errors.New("the file has this key twice")}
+	values, err := decodeFile(name, text)
+	if err != nil {
+		return err
 	}
 	folder, err := filepath.Abs(filepath.Dir(name))
 	if err != nil {
 		return fmt.Errorf("configuration: file %s: %w", name, err)
 	}
 	resolveFolder(values, folder)
-	if err := l.merge(confmap.Provider(values, ""), origin); err != nil {
+	if err := l.merge(confmap.Provider(values, ""), func(string) string { return "file " + name }); err != nil {
 		return err
 	}
 	return l.useServiceDataDir(name, folder)
+}
+
+// decodeFile returns the sections in the text of a file.
+func decodeFile(name, text string) (values map[string]any, err error) {
+	if err := decodeSettings(text, &values); err != nil {
+		return nil, fmt.Errorf("configuration: file %s: %s", name, parse.OneLine(err))
+	}
+	if key := duplicateKey(values, "", map[string]bool{}); key != "" {
+		return nil, &keyError{key: key, origin: "file " + name, err: errors.New("the file has this key twice")}
+	}
+	return values, nil
 }
 
 func (l *loader) readEnviron(environ []string) error {

@@ -14,8 +14,7 @@ import (
 // decodeSettings decodes YAML, and keeps each scalar as the text that the user wrote: 1.10 does not become 1.1, nor 007 the
 // number 7. Only the values below a key named config, which belong to a frontend, get YAML's types.
 func decodeSettings(text string, into any) error {
-	text = margin.ReplaceAllStringFunc(text, func(blanks string) string { return strings.ReplaceAll(blanks, "\u00A0", " ") })
-	document, err := parse.YAMLDocument(text)
+	document, err := parse.YAMLDocument(withPlainMargin(text))
 	if err != nil || document == nil {
 		return err
 	}
@@ -26,6 +25,10 @@ func decodeSettings(text string, into any) error {
 // margin matches the indentation and the key at the start of each line. Text that was copied from a web page can have
 // no-break spaces there, which YAML does not treat as spaces.
 var margin = regexp.MustCompile(`(?m)^[ \x{A0}]*(?:-[ \x{A0}]+)?(?:[\w.]+:[ \x{A0}]+)?`)
+
+func withPlainMargin(text string) string {
+	return margin.ReplaceAllStringFunc(text, func(blanks string) string { return strings.ReplaceAll(blanks, "\u00A0", " ") })
+}
 
 // keepAsText marks the scalars in n as strings, except those below a key named config.
 func keepAsText(n *yaml.Node) {

@@ -1,12 +1,16 @@
 package setup
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/setup/clusterdir"
 )
 
@@ -20,13 +24,17 @@ func (in *initializer) change(edit func(f *clusterdir.Folder, args []string) (ad
 		if err != nil {
 			return err
 		}
-		advice := ""
+		advice, warnings := "", []string(nil)
 		written, err := clusterdir.Change(opts, func(f *clusterdir.Folder) (err error) {
 			advice, err = edit(f, args)
+			warnings = f.Warnings()
 			return err
 		})
 		if err != nil {
 			return cli.Fail(fmt.Errorf("init %s: %w", cmd.Name(), err))
+		}
+		for _, warning := range warnings {
+			fmt.Fprintln(in.out.Stderr, "warning:", warning)
 		}
 		var text strings.Builder
 		paths := []string{}
@@ -39,27 +47,96 @@ func (in *initializer) change(edit func(f *clusterdir.Folder, args []string) (ad
 }
 
 func (in *initializer) addMemberCommand() *cobra.Command {
+	var how clusterdir.Joining
 	cmd := &cobra.Command{
 		Use: "add-member [ID=]HOST[:PORT]", Short: "Write the directory of a member that joins the cluster when it starts",
-		Long: "Write the directory of a member that joins the cluster when it starts. The other members need no change.\n\n" + memberHelp,
+		Long: "Write the directory of a member that joins the cluster when it starts. It gets the settings and keys of the other members,\n" +
+			"which need no change. The command refuses if they differ in a setting that protects data.\n\n" + memberHelp,
 		Args: cli.RangeArgs(1, 1),
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
 			before := f.Members()
-			m, err := f.AddMember(args[0])
+			m, err := f.AddMember(args[0], how)
 			if err != nil {
 				return "", err
 			}
-			in.warnIfEven(len(f.Members()))
+			in.warnIfEven(f.Voters())
 			advice := in.memberTable(m) + "Copy the directory to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(m.ID)))
 			if len(before) == 1 {
 				advice += fmt.Sprintf("\nThen set cluster.join of %s to %q, or it cannot restart, and starts an empty cluster "+
-					"if it loses its data.", before[0].ID, m.Address(m.Ports.Peer))
+					"if it loses its data:\n  echo 'cluster.join: [%[2]q]' | grove init configure --member %[1]s%[3]s -",
+					before[0].ID, m.Address(m.Ports.Peer), in.dirFlag())
 			}
 			return advice, nil
 		}),
 	}
+	cmd.Flags().BoolVar(&how.Observer, "observer", false, "the member serves clients, and has no vote")
+	cmd.Flags().StringVar(&how.Like, "like", "", "take the settings and keys of this `MEMBER` alone")
 	in.addDaysFlag(cmd)
 	return cmd
+}
+
+func (in *initializer) moveMemberCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "move-member ID=HOST[:PORT]...", Short: "Change the addresses of members in all settings, certificates and profiles",
+		Long: "Change the addresses of members in all settings, certificates and profiles. Without PORT, a member keeps its ports.\n" +
+			"The directory must have the same voters as 'grove member list'. 'grove manual cluster-reference' has the steps.",
+		Example: "  grove init move-member n1=10.0.1.1 n2=10.0.1.2 n3=10.0.1.3", Args: cobra.MinimumNArgs(1),
+		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
+			return "Stop the members that move, and take their data directories along. Copy every member's directory to its host.\n" +
+				"Start the members that moved, and then restart the others one at a time. Give the clients the new addresses.", f.MoveMembers(args)
+		}),
+	}
+	in.addDaysFlag(cmd)
+	return cmd
+}
+
+func (in *initializer) configureCommand() *cobra.Command {
+	var s clusterdir.Settings
+	cmd := &cobra.Command{
+		Use: "configure [FILE]", Short: "Change settings of all members", Args: cli.RangeArgs(0, 1),
+		Long: "Merge a partial koanf.yaml into the configuration of each member. The members' other settings stay. A list replaces the\n" +
+			"old list, and null restores the default. The FILE - means standard input. Members that you add later get the same settings.",
+		Example: "  grove init configure settings.yaml\n  echo 'log.level: debug' | grove init configure -\n  grove init configure --encrypt",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if len(args) == 1 {
+				if s.Patch, err = readPatch(args[0], cmd.InOrStdin()); err != nil {
+					return cli.Fail(fmt.Errorf("init configure: %w", err))
+				}
+			} else if !s.Encrypt && !s.RequireLogin && len(s.Names)+len(s.Copy) == 0 {
+				return errors.New("init configure: name a file with settings, or give --encrypt, --require-login, --name or --copy")
+			}
+			return in.change(func(f *clusterdir.Folder, _ []string) (string, error) {
+				advice := "Copy the members' files to their hosts, and restart the members one at a time."
+				if s.Encrypt {
+					advice += "\n" + in.keyAdvice()
+				}
+				return advice, f.Configure(s)
+			})(cmd, args)
+		},
+	}
+	addSettingsFlags(cmd, &s)
+	cmd.Flags().StringArrayVar(&s.Copy, "copy", nil, "copy this `FILE` to each member, whose settings name it as $CONFIG_DIR/NAME; can be repeated")
+	cmd.Flags().StringVar(&s.Only, "member", "", "change only this `MEMBER`")
+	in.addDaysFlag(cmd)
+	return cmd
+}
+
+// readPatch reads a partial configuration from a file, or from stdin if the name is "-".
+func readPatch(name string, stdin io.Reader) (_ *config.Document, err error) {
+	var data []byte
+	if name == "-" {
+		data, err = io.ReadAll(stdin)
+	} else {
+		data, err = os.ReadFile(name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	patch, err := config.ParseDocument(name, data)
+	if err == nil && len(patch.Values) == 0 {
+		err = fmt.Errorf("the file %s has no settings", name)
+	}
+	return patch, err
 }
 
 func (in *initializer) removeMemberCommand() *cobra.Command {
@@ -69,7 +146,7 @@ func (in *initializer) removeMemberCommand() *cobra.Command {
 			if err := f.RemoveMember(args[0]); err != nil {
 				return "", err
 			}
-			in.warnIfEven(len(f.Members()))
+			in.warnIfEven(f.Voters())
 			return "Delete the folder of " + args[0] + " here and on its host: its certificate stays valid, and it has the users' passwords.\n" +
 				"If the folder has the member's data directory, move that away first.", nil
 		}),

@@ -38,6 +38,7 @@ func Command(out *cli.Output) *cobra.Command {
 	in := &initializer{out: out}
 	var members []string
 	var etcd bool
+	var settings clusterdir.Settings
 	cmd := &cobra.Command{
 		Use:   "init --members HOST,HOST,HOST",
 		Short: "Write the configuration, certificates and users of a secured cluster",
@@ -49,15 +50,35 @@ func Command(out *cli.Output) *cobra.Command {
 			memberHelp + "\n\n'grove manual security' has an example.",
 		Example: "  grove init --members a.example.com,b.example.com,c.example.com\n  grove init --members localhost,localhost,localhost",
 		Args:    cobra.NoArgs,
-		RunE:    func(*cobra.Command, []string) error { return in.create(members, etcd) },
+		RunE:    func(*cobra.Command, []string) error { return in.create(members, etcd, settings) },
 	}
 	cmd.Flags().StringSliceVar(&members, "members", nil, "the `HOSTS` of the members, separated by commas")
 	cmd.Flags().BoolVar(&etcd, "etcd", false, "also serve etcd's clients: accounts, and the certificates of 'grove init add-client --etcd'")
+	addSettingsFlags(cmd, &settings)
 	cmd.PersistentFlags().StringVar(&in.dir, "dir", defaultDir, "the cluster's `DIR`")
 	in.addDaysFlag(cmd)
-	cmd.AddCommand(in.addMemberCommand(), in.removeMemberCommand(), in.addUserCommand(), in.removeUserCommand(),
-		in.addClientCommand(), in.renewCommand(), in.rotateCommand(), secretsCommand(out))
+	cmd.AddCommand(in.configureCommand(), in.addMemberCommand(), in.moveMemberCommand(), in.removeMemberCommand(), in.addUserCommand(),
+		in.removeUserCommand(), in.addClientCommand(), in.renewCommand(), in.rotateCommand(), secretsCommand(out))
 	return cmd
+}
+
+// addSettingsFlags adds the flags that init and configure share.
+func addSettingsFlags(cmd *cobra.Command, s *clusterdir.Settings) {
+	cmd.Flags().BoolVar(&s.Encrypt, "encrypt", false, "encrypt the members' data with the key in DIR/data.key, which is made if it is missing")
+	cmd.Flags().BoolVar(&s.RequireLogin, "require-login", false, "set auth.require_login, which also covers ports that you add later")
+	cmd.Flags().StringSliceVar(&s.Names, "name", nil, "add these `HOSTS`, such as a load balancer, to the members' certificates")
+}
+
+// dirFlag returns what a command in an advice needs to find the folder.
+func (in *initializer) dirFlag() string {
+	if in.dir == defaultDir {
+		return ""
+	}
+	return " --dir " + quote(in.dir)
+}
+
+func (in *initializer) keyAdvice() string {
+	return in.path(clusterdir.KeyFile) + " and the members' copies are secret. Keep a copy in a safe place: without it, the data is lost."
 }
 
 func (in *initializer) addDaysFlag(cmd *cobra.Command) {
@@ -77,7 +98,7 @@ func (in *initializer) options() (clusterdir.Options, error) {
 }
 
 // create writes a new folder, and prints its members and the next steps.
-func (in *initializer) create(hosts []string, etcd bool) error {
+func (in *initializer) create(hosts []string, etcd bool, settings clusterdir.Settings) error {
 	if len(hosts) == 0 {
 		return errors.New("init: name the hosts of the members, as in --members a.example.com,b.example.com,c.example.com")
 	}
@@ -85,7 +106,7 @@ func (in *initializer) create(hosts []string, etcd bool) error {
 	if err != nil {
 		return err
 	}
-	opts.Etcd = etcd
+	opts.Etcd, opts.Settings = etcd, settings
 	members, err := clusterdir.Create(opts, hosts)
 	if err != nil {
 		return cli.Fail(fmt.Errorf("init: %w", err))
@@ -103,7 +124,14 @@ func (in *initializer) create(hosts []string, etcd bool) error {
 		"Then work as the administrator:\n  export GROVE_PROFILE=" + quote(profile) + "\n" + in.etcdAdvice(members, clusterdir.Superuser) +
 		"Other users need only the password of their account:\n  grove login " + quote(members[0].Address(members[0].Ports.ZooKeeper)) +
 		" --fingerprint " + fingerprint + "\n" +
-		"Keep " + in.path("authority") + " to yourself. The certificates expire on " + opts.Until.Format(time.DateOnly) + "; 'grove init renew' makes new ones."
+		"These files are secret, so keep them out of version control:\n" +
+		"  " + in.path("authority") + ": all of it; keep it to yourself\n" +
+		"  " + in.path("members") + ": member.pem, first-admin.json, users, nats-users.conf\n" +
+		"  " + in.path("users") + ": client.pem, login, nats.login\n"
+	if settings.Encrypt {
+		text += "  " + in.keyAdvice() + "\n"
+	}
+	text += "The certificates expire on " + opts.Until.Format(time.DateOnly) + "; 'grove init renew' makes new ones."
 	return cli.Fail(in.out.Print(text, struct {
 		Members     []clusterdir.Member `json:"members"`
 		Profile     string              `json:"profile"`

@@ -44,10 +44,7 @@ func (in *initializer) rotateCommand() *cobra.Command {
 // stageAdvice says what to copy after a stage, and what comes next.
 func (in *initializer) stageAdvice(stage authority.Stage) string {
 	advice := "Copy " + in.path("members/ID/*.pem") + " to each member. The members need no restart.\n"
-	next := "grove init rotate-ca " + string(stage.Next())
-	if in.dir != defaultDir {
-		next += " --dir " + quote(in.dir)
-	}
+	next := "grove init rotate-ca " + string(stage.Next()) + in.dirFlag()
 	ca, certificate := clusterdir.CertificatePaths("NAME")
 	switch stage {
 	case authority.Trust:

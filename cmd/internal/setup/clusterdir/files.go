@@ -32,11 +32,32 @@ type files struct {
 
 func (f *files) path(name string) string { return filepath.Join(f.dir, filepath.FromSlash(name)) }
 
+// put replaces an earlier change of the same file.
 func (f *files) put(name string, data []byte, mode fs.FileMode) {
+	f.pending = slices.DeleteFunc(f.pending, func(p file) bool { return p.name == name })
 	f.pending = append(f.pending, file{name, data, mode})
 }
 
 func (f *files) remove(name string) { f.put(name, nil, 0) }
+
+// copy puts the content of any file below the folder, where only the owner can read it. A program stays executable.
+func (f *files) copy(source, name string) error {
+	info, err := os.Stat(source)
+	if err != nil {
+		return err
+	}
+	data, err := os.ReadFile(source)
+	f.put(name, data, secretMode|info.Mode()&0o100)
+	return err
+}
+
+// read returns the content that a file will have after the pending changes.
+func (f *files) read(name string) ([]byte, error) {
+	if i := slices.IndexFunc(f.pending, func(p file) bool { return p.name == name }); i >= 0 {
+		return f.pending[i].data, nil
+	}
+	return os.ReadFile(f.path(name))
+}
 
 // exists reports whether a file will exist after the pending changes.
 func (f *files) exists(name string) bool {
@@ -69,44 +90,55 @@ func (f *files) subfolders(top string) (names []string, err error) {
 	return slices.Compact(names), nil
 }
 
-// write makes the pending changes, and returns the sorted names of the files that have got a new content.
+// write makes the pending changes, and returns the sorted names of the files that have got a new content. It replaces the
+// first file only when all are on the disk, so a full disk or a missing permission changes nothing.
 func (f *files) write() (written []string, err error) {
-	for _, p := range f.pending {
+	staged := make([]string, len(f.pending)) // the temporary file of each change, or ""
+	defer func() {
+		for _, temp := range slices.Backward(staged) {
+			if err != nil && temp != "" {
+				_ = os.Remove(temp)
+				_ = os.Remove(filepath.Dir(temp)) // succeeds only after the last file
+			}
+		}
+	}()
+	for i, p := range f.pending {
+		if old, err := os.ReadFile(f.path(p.name)); p.data == nil || err == nil && bytes.Equal(old, p.data) {
+			continue
+		} else if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+			return nil, err
+		}
+		if staged[i], err = stageFile(filepath.Dir(f.path(p.name)), p.data, p.mode); err != nil {
+			return nil, err
+		}
+	}
+	for i, p := range f.pending {
 		target := f.path(p.name)
 		if p.data == nil {
 			if err := os.Remove(target); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return nil, err
 			}
 			_ = os.Remove(filepath.Dir(target)) // succeeds only after the last file
-			continue
+		} else if staged[i] != "" {
+			if err := os.Rename(staged[i], target); err != nil { // a server, or a crash, finds the old or the new content
+				return nil, err
+			}
+			written = append(written, p.name)
 		}
-		if old, err := os.ReadFile(target); err == nil && bytes.Equal(old, p.data) {
-			continue
-		}
-		if err := replaceFile(target, p.data, p.mode); err != nil {
-			return nil, err
-		}
-		written = append(written, p.name)
 	}
 	slices.Sort(written)
 	return written, nil
 }
 
-// replaceFile writes a file so that a server, or a crash, finds either its old or its new content.
-func replaceFile(target string, data []byte, mode fs.FileMode) error {
-	if err := os.MkdirAll(filepath.Dir(target), folderMode); err != nil {
-		return err
+// stageFile writes a temporary file into a folder, and returns its name, also with an error.
+func stageFile(folder string, data []byte, mode fs.FileMode) (string, error) {
+	if err := os.MkdirAll(folder, folderMode); err != nil {
+		return "", err
 	}
-	temp, err := os.CreateTemp(filepath.Dir(target), ".new-*") // has mode 0600
+	temp, err := os.CreateTemp(folder, ".new-*") // has mode 0600
 	if err != nil {
-		return err
+		return "", err
 	}
 	_, err = temp.Write(data)
-	if err = errors.Join(err, temp.Chmod(mode), temp.Sync(), temp.Close()); err == nil {
-		err = os.Rename(temp.Name(), target)
-	}
-	if err != nil {
-		_ = os.Remove(temp.Name())
-	}
-	return err
+	return temp.Name(), errors.Join(err, temp.Chmod(mode), temp.Sync(), temp.Close())
 }

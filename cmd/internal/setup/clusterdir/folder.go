@@ -53,7 +53,8 @@ const (
 type Options struct {
 	Dir        string
 	Now, Until time.Time
-	Etcd       bool // Create gives the members a port for etcd's clients
+	Etcd       bool     // Create gives the members a port for etcd's clients
+	Settings   Settings // Create applies them
 }
 
 // Folder holds the content of a cluster's folder while a command changes it.
@@ -67,7 +68,16 @@ type Folder struct {
 	firstAdmin           []byte          // the content of firstAdminFile; nil for none
 	sasl, nats           passwordFile
 	etcd                 etcdClients // counts only if the members have that port
+
+	warnings []string
 }
+
+func (f *Folder) warn(format string, args ...any) {
+	f.warnings = append(f.warnings, fmt.Sprintf(format, args...))
+}
+
+// Warnings returns what the operator must know about the changes so far.
+func (f *Folder) Warnings() []string { return f.warnings }
 
 // Create writes the folder of a new cluster, with members given as [ID=]HOST[:PORT]. The folder must be missing or empty.
 func Create(opts Options, members []string) (_ []Member, err error) {
@@ -89,7 +99,7 @@ func Create(opts Options, members []string) (_ []Member, err error) {
 		return nil, err
 	}
 	if _, err := f.write(); err != nil {
-		for _, made := range []string{authorityDir, membersDir, usersDir} {
+		for _, made := range []string{authorityDir, membersDir, usersDir, KeyFile} {
 			_ = os.RemoveAll(f.files.path(made))
 		}
 		return nil, err
@@ -104,6 +114,9 @@ func (f *Folder) found(members []string) error {
 		return err
 	}
 	if err := f.addFounders(members); err != nil {
+		return err
+	}
+	if err := f.Configure(f.opts.Settings); err != nil {
 		return err
 	}
 	return errors.Join(f.AddClient(Superuser), f.AddUser(Subscriber, Login{NATS: true}))
@@ -193,6 +206,10 @@ func readRoster(file string) (members roster, err error) {
 		if err = checkName(m.ID); err == nil {
 			members[i].Host, err = parseHost(m.Host)
 		}
+		members[i].Names = nil
+		if err == nil {
+			err = members[i].addNames(m.Names)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: member %d: %w", file, i+1, err)
 		}
@@ -208,6 +225,7 @@ func (f *Folder) write() ([]string, error) {
 }
 
 // plan orders the changes: the directory authority, then the new credentials, and then the files that are derived from both.
+// The list of members comes last, so that the operator can repeat a command that was interrupted.
 func (f *Folder) plan() error {
 	credentials := f.files.pending
 	f.files.pending = nil
@@ -215,13 +233,16 @@ func (f *Folder) plan() error {
 		return err
 	}
 	f.files.pending = append(f.files.pending, credentials...)
-	return f.putDerived()
+	if err := f.putDerived(); err != nil {
+		return err
+	}
+	list, err := yaml.Marshal(f.members)
+	f.files.put(rosterFile, list, publicMode)
+	return err
 }
 
 func (f *Folder) putOriginals() error {
-	err1 := f.putAuthorities()
-	list, err2 := yaml.Marshal(f.members)
-	f.files.put(rosterFile, list, publicMode)
+	err := f.putAuthorities()
 	if f.firstAdmin != nil {
 		f.files.put(path.Join(authorityDir, firstAdminFile), f.firstAdmin, secretMode)
 	}
@@ -230,7 +251,7 @@ func (f *Folder) putOriginals() error {
 	if f.members.hasEtcd() {
 		f.files.put(path.Join(authorityDir, etcdFile), []byte(f.etcd), publicMode)
 	}
-	return errors.Join(err1, err2)
+	return err
 }
 
 func (f *Folder) putDerived() error {

@@ -78,7 +78,7 @@ func asClient(now time.Time) x509.VerifyOptions {
 
 func TestMembersGetAddressesAndCertificates(t *testing.T) {
 	opts := create(t, "A.example.com.", " localhost", "127.0.0.1", "n2=[::1]:7000", "2001:DB8::1", "[2001:db8::1]")
-	change(t, opts, func(f *Folder) error { _, err := f.AddMember("late.example.com"); return err })
+	change(t, opts, func(f *Folder) error { _, err := f.AddMember("late.example.com", Joining{}); return err })
 	for id, want := range map[string]struct{ host, listen, peer string }{
 		"n1": {"a.example.com", "0.0.0.0:2281", "a.example.com:2888"},
 		"n3": {"localhost", "localhost:2281", "localhost:2888"},
@@ -167,7 +167,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 		"client.pem exists":          func(f *Folder) error { return f.AddClient("admin") },
 		"is the superuser":           func(f *Folder) error { _, err := f.RemoveUser("admin"); return err },
 		"there is no user":           func(f *Folder) error { _, err := f.RemoveUser("bob"); return err },
-		"stays as it is":             func(f *Folder) error { _, err := f.AddMember("n2=c"); return err },
+		"stays as it is":             func(f *Folder) error { _, err := f.AddMember("n2=c", Joining{}); return err },
 		"the last member":            func(f *Folder) error { return f.RemoveMember("n1") },
 		"another command":            func(*Folder) error { _, err := Change(opts, (*Folder).Renew); return err },
 		"is not empty":               func(*Folder) error { _, err := Create(opts, []string{"c"}); return err },
@@ -248,6 +248,7 @@ func createAsRelease3(t *testing.T) Options {
 	if err := os.Remove(filepath.Join(opts.Dir, authorityDir, firstAdminFile)); err != nil {
 		t.Fatal(err)
 	}
+	editFile(t, opts, "members/n1/koanf.yaml", "first_admin: $CONFIG_DIR/first-admin.json", `super: ["sasl:admin"]`)
 	change(t, opts, func(f *Folder) error { return f.AddUser("admin", Login{}) })
 	change(t, opts, func(f *Folder) error { return f.AddUser("admin", Login{NATS: true}) })
 	return opts
@@ -261,7 +262,7 @@ func TestNewMembersAndProfilesKeepTheKindOfSuperuser(t *testing.T) {
 		{create(t, "a"), "  first_admin: $CONFIG_DIR/first-admin.json\n  close_root", `user: "@login"`},
 		{createAsRelease3(t), `  super: ["sasl:admin"]`, `sasl: "@login"`},
 	} {
-		change(t, test.opts, func(f *Folder) error { _, err := f.AddMember("b"); return err })
+		change(t, test.opts, func(f *Folder) error { _, err := f.AddMember("b", Joining{}); return err })
 		all := contents(t, test.opts.Dir)
 		config, profile := all["members/n2/koanf.yaml"], all["users/admin/profile.yaml"]
 		if !strings.Contains(config, test.config) || !strings.Contains(profile, test.profile) ||

@@ -20,6 +20,8 @@ type Member struct {
 	Host  string `yaml:"host" json:"host"`
 	Ports Ports  `yaml:"ports,flow" json:"ports"`
 
+	Names []string `yaml:"names,flow,omitempty" json:"names,omitempty"` // more hosts for its certificate
+
 	Replicated string `yaml:"nats_replicated" json:"-"` // the value of nats.replicated, which all members share
 
 	AccountStreams bool `yaml:"nats_account_streams,omitempty" json:"-"` // it has that key; false in a folder of 0.5.0 or before
@@ -55,6 +57,8 @@ func usualPorts(earlier int, etcd bool) Ports {
 // Address returns the address at which others reach a port of the member.
 func (m Member) Address(port int) string { return net.JoinHostPort(m.Host, strconv.Itoa(port)) }
 
+func (m Member) peerAddress() string { return m.Address(m.Ports.Peer) }
+
 // EtcdURL returns the URL for etcd's clients, or "" if the member has no such port.
 func (m Member) EtcdURL() string {
 	if m.Ports.Etcd == 0 {
@@ -77,10 +81,33 @@ func (m Member) listenAddress(port int) string {
 
 // certifiedHosts returns the hosts that the member's certificate names. A member with a host name also listens on loopback.
 func (m Member) certifiedHosts() []string {
+	hosts := []string{m.Host}
 	if m.isNamed() {
-		return slices.Compact([]string{m.Host, "localhost", "127.0.0.1", "::1"})
+		hosts = slices.Compact([]string{m.Host, "localhost", "127.0.0.1", "::1"})
 	}
-	return []string{m.Host}
+	return append(hosts, m.Names...)
+}
+
+// addNames adds the names that the member lacks, in their usual spelling.
+func (m *Member) addNames(names []string) error {
+	for _, name := range names {
+		host, err := parseHost(strings.TrimSpace(name))
+		if err != nil {
+			return fmt.Errorf("%q is not a host name or an IP address that clients can connect to", name)
+		}
+		if !slices.Contains(m.Names, host) {
+			m.Names = append(m.Names, host)
+		}
+	}
+	return nil
+}
+
+// addEtcdPort gives a member with five ports in a row the sixth.
+func (m *Member) addEtcdPort() error {
+	if m.Ports.Etcd = m.Ports.NATS + 1; m.Ports.Etcd > math.MaxUint16 {
+		return fmt.Errorf("%s: the first of six ports must be from 1 to %d", m.ID, math.MaxUint16-5)
+	}
+	return nil
 }
 
 // sharedPort returns a port that both members would open on one host, or 0.
@@ -166,23 +193,40 @@ func (r *roster) add(m Member, etcd bool, reserved func(id string) bool) (Member
 			m.ID = id
 		}
 	}
-	collides := func(other Member) bool { return m.sharedPort(other) != 0 }
 	if m.Ports == (Ports{}) {
-		for earlier := 0; earlier == 0 || slices.ContainsFunc(*r, collides); earlier++ {
+		for earlier := 0; earlier == 0 || r.checkPorts(m) != nil; earlier++ {
 			m.Ports = usualPorts(earlier, etcd)
 		}
 	} else if etcd {
-		if m.Ports.Etcd = m.Ports.NATS + 1; m.Ports.Etcd > math.MaxUint16 {
-			return m, fmt.Errorf("%s: the first of six ports must be from 1 to %d", m.ID, math.MaxUint16-5)
+		if err := m.addEtcdPort(); err != nil {
+			return m, err
 		}
 	}
-	if i := slices.IndexFunc(*r, collides); i >= 0 {
-		other := (*r)[i]
-		return m, fmt.Errorf("%s and %s would both listen on %s: a member takes %d ports from PORT on",
-			other.ID, m.ID, m.Address(m.sharedPort(other)), len(m.Ports.list()))
+	if err := r.checkPorts(m); err != nil {
+		return m, err
 	}
 	*r = append(*r, m)
 	return m, nil
+}
+
+// checkPorts returns an error if m would open a port of a member in the list.
+func (r roster) checkPorts(m Member) error {
+	for _, other := range r {
+		if port := m.sharedPort(other); port != 0 {
+			return fmt.Errorf("%s and %s would both listen on %s: a member takes %d ports from PORT on",
+				other.ID, m.ID, m.Address(port), len(m.Ports.list()))
+		}
+	}
+	return nil
+}
+
+// index returns the position of a member in the list.
+func (r roster) index(id string) (int, error) {
+	ids := r.each(func(m Member) string { return m.ID })
+	if i := slices.Index(ids, id); i >= 0 {
+		return i, nil
+	}
+	return 0, fmt.Errorf("there is no member %q, only %s", id, strings.Join(ids, ", "))
 }
 
 // has ignores case, as the file systems of macOS and Windows do.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // addFounders adds the members of a new cluster.
@@ -38,14 +37,33 @@ func (f *Folder) addFounders(texts []string) error {
 	return nil
 }
 
+// Joining says how a new member differs from the others.
+type Joining struct {
+	Observer bool
+	Like     string // the member whose settings it gets; "" for those of all members
+}
+
 // AddMember adds a member, given as [ID=]HOST[:PORT], that joins the present ones when it starts.
-func (f *Folder) AddMember(text string) (Member, error) {
+func (f *Folder) AddMember(text string, how Joining) (Member, error) {
 	m, err := parseMember(text)
 	if err != nil {
 		return m, err
 	}
 	hasFolder := func(id string) bool { return f.files.exists(memberPath(id, "")) }
 	others := slices.Clone(f.members)
+	models := others
+	if how.Like != "" {
+		i, err := others.index(how.Like)
+		if err != nil {
+			return m, err
+		}
+		models = others[i : i+1]
+	}
+	for _, name := range models[0].Names {
+		if !slices.ContainsFunc(models, func(other Member) bool { return !slices.Contains(other.Names, name) }) {
+			m.Names = append(m.Names, name)
+		}
+	}
 	m.Replicated, m.AccountStreams = cmp.Or(others[0].Replicated, "auto"), others[0].AccountStreams
 	if m, err = f.members.add(m, others.hasEtcd(), hasFolder); err != nil {
 		return m, err
@@ -54,20 +72,43 @@ func (f *Folder) AddMember(text string) (Member, error) {
 		return m, fmt.Errorf("%s exists, and stays as it is: move it away, or choose another ID", f.files.path(memberPath(m.ID, "")))
 	}
 	f.files.put(ConfigPath(m.ID), f.configText(m, roster{m}, others), publicMode)
+	c, err := f.readConfig(m)
+	if err != nil {
+		return m, err
+	}
+	if err := f.inherit(c, models); err != nil {
+		return m, err
+	}
+	if how.Observer {
+		c.set("cluster.observer", "true")
+	}
+	if err := f.putConfig(c, nil); err != nil {
+		return m, err
+	}
 	return m, f.certifyMember(m)
 }
 
 // RemoveMember takes a member off the list, and so out of the profiles. Its folder stays, because it may have data.
 func (f *Folder) RemoveMember(id string) error {
-	i := slices.IndexFunc(f.members, func(m Member) bool { return m.ID == id })
+	i, err := f.members.index(id)
 	switch {
-	case i < 0:
-		return fmt.Errorf("there is no member %q, only %s", id, strings.Join(f.members.each(func(m Member) string { return m.ID }), ", "))
+	case err != nil:
+		return err
 	case len(f.members) == 1:
 		return fmt.Errorf("%s is the last member", id)
 	}
 	f.members = slices.Delete(f.members, i, i+1)
 	return nil
+}
+
+// Voters returns the number of members whose configuration does not make them observers.
+func (f *Folder) Voters() (count int) {
+	for _, m := range f.members {
+		if c, err := f.readConfig(m); err != nil || !c.isObserver() {
+			count++
+		}
+	}
+	return count
 }
 
 // Members returns the members.

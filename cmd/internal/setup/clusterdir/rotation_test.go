@@ -74,7 +74,7 @@ func TestFilesOfNeighbouringStagesWorkTogether(t *testing.T) {
 		change(t, opts, rotate(stage))
 		change(t, opts, (*Folder).Renew)
 		change(t, opts, func(f *Folder) error { return f.AddClient(string(stage)) })
-		change(t, opts, func(f *Folder) error { _, err := f.AddMember(string(stage)); return err })
+		change(t, opts, func(f *Folder) error { _, err := f.AddMember(string(stage), Joining{}); return err })
 		checkCompatible(t, string(stage), before, after, opts)
 		before = copyOf(t, opts)
 	}

@@ -7,9 +7,15 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
+// These comments begin a member's configuration: today, and up to release 0.8.0.
+const (
+	configHeader    = "# 'grove init configure' changes this file for all members."
+	oldConfigHeader = "# 'grove init' wrote this file, and never changes it."
+)
+
 // configTemplate has DIR/ in place of config.FolderPrefix, and ADMIN in place of the key for the superuser.
 // Names and hosts are checked, so %q quotes them as YAML does.
-const configTemplate = `# 'grove init' wrote this file, and never changes it. 'grove manual settings' explains the keys.
+const configTemplate = configHeader + ` 'grove manual settings' explains the keys.
 node:
   id: %q
 data:
@@ -69,10 +75,9 @@ func (f *Folder) configText(m Member, founders, join roster) []byte {
 	list := func(r roster, text func(Member) string) string {
 		return "[" + strings.Join(r.each(func(m Member) string { return fmt.Sprintf("%q", text(m)) }), ", ") + "]"
 	}
-	peer := func(m Member) string { return m.Address(m.Ports.Peer) }
 	text := fmt.Appendf(nil, strings.ReplaceAll(template, "DIR/", config.FolderPrefix), m.ID,
 		m.listenAddress(m.Ports.ZooKeeper), m.listenAddress(m.Ports.Peer), m.listenAddress(m.Ports.HTTP), m.listenAddress(m.Ports.Admin),
-		list(founders, func(m Member) string { return m.ID + "=" + peer(m) }), list(join, peer), m.Address(m.Ports.ZooKeeper),
+		list(founders, func(m Member) string { return m.ID + "=" + m.peerAddress() }), list(join, Member.peerAddress), m.Address(m.Ports.ZooKeeper),
 		m.listenAddress(m.Ports.NATS), m.Replicated)
 	if m.AccountStreams {
 		text = append(text, "  account_streams: auto\n"...) // not true, because the cluster may restore the backup of an older one
