@@ -166,7 +166,7 @@ func (l layout) open(t *testing.T) (d *distant, leader, far int) {
 }
 
 // The farthest member gets every write half a round trip after the leader, however many entries the majority commits. After
-// an absence it catches up within a few round trips, while the writers go on. The simulated network can add half a round
+// an absence it catches up within a few round trips, while the writers continue. The simulated network can add half a round
 // trip, because a connection has at most ten writes on their way.
 func TestDistanceOfTheFarthestMember(t *testing.T) {
 	for _, l := range layouts {

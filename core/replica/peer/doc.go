@@ -24,7 +24,7 @@
 // follower notes both before raft reads them (received.go). Both travel on the append stream.
 //
 // A follower whose client waits can tell by itself that an entry is committed (stored_notices.go).
-// No transfer waits for ever for a member that has fallen silent (silence.go).
+// Every transfer ends when the other member falls silent (silence.go).
 // An idle leader delays the messages that say nothing new (idle.go).
 //
 // Each file named workaround_* makes up for one shortcoming of raft. It says what goes wrong without it, and when it can be

@@ -65,7 +65,7 @@ func TestHeartbeatBehindALargeMessageFailsInTime(t *testing.T) {
 	})
 }
 
-// A node asks for a snapshot and reads none of it. The leader does not keep the snapshot's file open for ever.
+// A node asks for a snapshot and reads none of it. The leader gives up, and closes the snapshot's file.
 func TestLeaderGivesUpACopyThatNobodyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, sent := newNetwork(t), make(chan error, 1)
