@@ -36,7 +36,6 @@ func (t *Transport) AppendEntries(
 	err := t.named.AppendEntries(id, to, req, resp)
 	switch {
 	case isHeartbeat(req):
-		t.leaveSilent(id, sent, err)
 		if t.noteHeartbeat(req.Term, id, err); err == nil {
 			t.port.Traffic(string(id)).RoundTrips.Observe(time.Since(sent))
 			t.Contacts.note(id, sent, req, resp)

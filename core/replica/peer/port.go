@@ -67,6 +67,7 @@ type Port struct {
 	onlyEntries atomic.Bool                           // see ServeOnlyEntries
 	stranger    atomic.Pointer[stranger]              // see LastStranger
 	traffic     sync.Map                              // from the id of a member to *Traffic
+	lastStall   atomic.Pointer[stall]                 // nil before the first
 	releases    releases
 	idleCalls   idleCalls
 
@@ -148,18 +149,8 @@ func (p *Port) accept() {
 // portConn is a connection that the port closes when it is closed.
 type portConn struct {
 	net.Conn
-	port      *Port
-	traffic   atomic.Pointer[Traffic] // nil until the other end is known
-	sendsRaft atomic.Bool             // this node's raft has opened it
-}
-
-// portConnOf returns the portConn of a connection that may have TLS, or nil.
-func portConnOf(conn net.Conn) *portConn {
-	if secure, ok := conn.(*tls.Conn); ok {
-		conn = secure.NetConn()
-	}
-	own, _ := conn.(*portConn)
-	return own
+	port    *Port
+	traffic atomic.Pointer[Traffic] // nil until the other end is known
 }
 
 func (p *Port) track(conn net.Conn) *portConn {
@@ -187,14 +178,10 @@ func (c *portConn) Close() error {
 
 // closeConnectionsWith closes the connections that have a member at their other end.
 func (p *Port) closeConnectionsWith(member string) {
-	p.closeConnections(func(_ *portConn, id string) bool { return id == member })
-}
-
-func (p *Port) closeConnections(which func(c *portConn, member string) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for c, id := range p.conns {
-		if which(c, id) {
+		if id == member {
 			_ = c.Conn.Close()
 		}
 	}

@@ -7,8 +7,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/grove-coordination/grove/core/internal/planted"
 	"github.com/grove-coordination/grove/core/internal/timescale"
 )
@@ -20,12 +18,41 @@ import (
 // TCP the time for four retransmissions.
 const stallTimeout = 4 * time.Second
 
+// A slow line with a long queue pauses for longer after each lost packet. So the limit doubles when the same leader repeats
+// a transfer that has just stalled.
+const (
+	repeatTime = time.Minute
+	maxStalls  = 4
+)
+
+// stall is a transfer that this node has given up.
+type stall struct {
+	at    time.Time
+	term  uint64
+	count int // of the stalls in a row, up to maxStalls
+}
+
+// pauseLimit returns how long the sender of a transfer that begins now may pause, and the stall to note if it does.
+func (p *Port) pauseLimit() (limit time.Duration, next stall) {
+	limit = stallTimeout
+	if t := p.transport.Load(); t != nil && t.local.Load() != nil {
+		l := t.local.Load()
+		limit, next.term = timescale.Scale(l.ReloadableConfig().HeartbeatTimeout).Of(limit), l.CurrentTerm()
+	}
+	if last := p.lastStall.Load(); last != nil && last.term == next.term && time.Since(last.at) < repeatTime {
+		limit, next.count = limit<<last.count, last.count
+	}
+	next.count = min(next.count+1, maxStalls)
+	return limit, next
+}
+
 // receivingConn is a connection whose sender may pause only between messages. A message ends when this node writes the
 // reply. Its reads and writes must not overlap.
 type receivingConn struct {
 	net.Conn
-	limit     time.Duration
-	inMessage bool
+	port  *Port
+	limit time.Duration // of a pause in the present message; 0 between messages
+	stall stall
 }
 
 // receiving limits the pauses of the sender at the other end of a connection.
@@ -33,24 +60,24 @@ func (p *Port) receiving(conn net.Conn) net.Conn {
 	if planted.Is("wait-for-silent-sender") {
 		return conn
 	}
-	var scale timescale.Scale
-	if t := p.transport.Load(); t != nil && t.local.Load() != nil {
-		scale = timescale.Scale(t.local.Load().ReloadableConfig().HeartbeatTimeout)
-	}
-	return &receivingConn{Conn: conn, limit: scale.Of(stallTimeout)}
+	return &receivingConn{Conn: conn, port: p}
 }
 
 // Read implements net.Conn. It closes the connection when the sender has paused too long, because raft reads on after an
 // error.
 func (c *receivingConn) Read(p []byte) (int, error) {
 	var deadline time.Time
-	if c.inMessage {
+	if c.limit > 0 {
 		deadline = time.Now().Add(c.limit)
 	}
 	_ = c.Conn.SetReadDeadline(deadline) // fails only when the connection has ended
 	n, err := c.Conn.Read(p)
-	c.inMessage = c.inMessage || n > 0
+	if n > 0 && c.limit == 0 {
+		c.limit, c.stall = c.port.pauseLimit()
+	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
+		c.stall.at = time.Now()
+		c.port.lastStall.Store(new(c.stall))
 		abort(c.Conn)
 		err = fmt.Errorf("%s has sent nothing for %v in the middle of a transfer", c.RemoteAddr(), c.limit)
 	}
@@ -59,7 +86,7 @@ func (c *receivingConn) Read(p []byte) (int, error) {
 
 // Write implements net.Conn.
 func (c *receivingConn) Write(p []byte) (int, error) {
-	c.inMessage = false
+	c.limit = 0
 	return c.Conn.Write(p)
 }
 
@@ -84,14 +111,6 @@ func (w steadyWriter) Write(p []byte) (written int, err error) {
 		written += n
 	}
 	return written, err
-}
-
-// leaveSilent closes the connections on which raft sends to a member, if a heartbeat has got no reply in time. Raft would
-// otherwise wait on them for minutes after the member has returned, until TCP has found out that the member has closed them.
-func (t *Transport) leaveSilent(id raft.ServerID, sent time.Time, err error) {
-	if err != nil && time.Since(sent) >= rpcTimeout {
-		t.port.closeConnections(func(c *portConn, member string) bool { return member == string(id) && c.sendsRaft.Load() })
-	}
 }
 
 // LastHeartbeat returns when a heartbeat has last arrived. Raft does not notice their end while it installs a snapshot.

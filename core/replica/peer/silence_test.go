@@ -28,26 +28,16 @@ func leaderOfFrozenFollower(t *testing.T) *Transport {
 	return leader
 }
 
-func sendHeartbeat(leader *Transport) error {
-	heartbeat := leader.appendHeader(1)
-	return leader.AppendEntries("n2", secondNode, &heartbeat, new(raft.AppendEntriesResponse))
-}
-
 // Raft would wait for 11 minutes until a follower has taken a snapshot of 16 MiB.
 func TestLeaderGivesUpASnapshotThatNobodyReads(t *testing.T) {
-	for heartbeats, want := range map[bool]time.Duration{false: time.Minute, true: 11 * time.Second} {
-		synctest.Test(t, func(t *testing.T) {
-			leader, start := leaderOfFrozenFollower(t), time.Now()
-			if heartbeats {
-				time.AfterFunc(time.Second, func() { _ = sendHeartbeat(leader) })
-			}
-			req := &raft.InstallSnapshotRequest{Term: 1, LastLogIndex: 5, LastLogTerm: 1, Size: 16 << 20}
-			err := leader.InstallSnapshot("n2", secondNode, req, new(raft.InstallSnapshotResponse), bytes.NewReader(make([]byte, req.Size)))
-			if err == nil || since(start) != want {
-				t.Errorf("with heartbeats: %t; the leader gives up after %v with %v, want %v", heartbeats, since(start), err, want)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		leader, start := leaderOfFrozenFollower(t), time.Now()
+		req := &raft.InstallSnapshotRequest{Term: 1, LastLogIndex: 5, LastLogTerm: 1, Size: 16 << 20}
+		err := leader.InstallSnapshot("n2", secondNode, req, new(raft.InstallSnapshotResponse), bytes.NewReader(make([]byte, req.Size)))
+		if err == nil || since(start) != time.Minute {
+			t.Errorf("the leader gives up after %v with %v", since(start), err)
+		}
+	})
 }
 
 // A large message has got its reply. The time that it could have needed does not count for the next message.
@@ -58,8 +48,8 @@ func TestHeartbeatBehindALargeMessageFailsInTime(t *testing.T) {
 		if err := leader.AppendEntries("n2", secondNode, large, new(raft.AppendEntriesResponse)); err != nil {
 			t.Fatal(err)
 		}
-		start := time.Now()
-		if err := sendHeartbeat(leader); err == nil || since(start) != rpcTimeout {
+		heartbeat, start := leader.appendHeader(1), time.Now()
+		if err := leader.AppendEntries("n2", secondNode, &heartbeat, new(raft.AppendEntriesResponse)); err == nil || since(start) != rpcTimeout {
 			t.Errorf("the heartbeat ends after %v with %v", since(start), err)
 		}
 	})
@@ -82,15 +72,20 @@ func TestLeaderGivesUpACopyThatNobodyReads(t *testing.T) {
 	})
 }
 
-// A sender may be idle between two messages for as long as it likes, and pause for 4 s within a message.
+// A sender may be idle between two messages for as long as it likes, and pause for 4 s within a message. Each
+// prompt repeat gets twice the time.
 func TestSenderMayPauseOnlyBetweenMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
 		follower := NewTransport(n.start(t, "n2", nil, Handlers{}), "n2", simnet.Addr("n2"))
 		defer follower.Close()
-		conn := n.connectAs(t, "n1", "n2", kindRaft)
-		wait(time.Hour)
-		mustWrite(t, conn, "\x00") // the first byte of an AppendEntries message
-		wantClosed(t, conn, stallTimeout)
+		for _, attempt := range []struct{ idle, limit time.Duration }{
+			{time.Hour, 4 * time.Second}, {time.Second, 8 * time.Second}, {time.Second, 16 * time.Second}, {time.Hour, 4 * time.Second},
+		} {
+			conn := n.connectAs(t, "n1", "n2", kindRaft)
+			wait(attempt.idle)
+			mustWrite(t, conn, "\x00") // the first byte of an AppendEntries message
+			wantClosed(t, conn, attempt.limit)
+		}
 	})
 }

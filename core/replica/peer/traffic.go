@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"crypto/tls"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -52,8 +53,11 @@ func (c *portConn) Write(b []byte) (int, error) {
 
 // countFor makes a connection of the port count for a member.
 func (p *Port) countFor(id string, conn net.Conn) {
-	own := portConnOf(conn)
-	if own == nil {
+	if secure, ok := conn.(*tls.Conn); ok {
+		conn = secure.NetConn()
+	}
+	own, ok := conn.(*portConn)
+	if !ok {
 		return
 	}
 	own.traffic.Store(p.Traffic(id))
