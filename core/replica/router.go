@@ -46,7 +46,7 @@ type router struct {
 	retirement *retirement
 
 	// The goroutine of run owns all below.
-	helpers    sync.WaitGroup // the goroutines of electSooner and hasLeader
+	helpers    sync.WaitGroup // the goroutines of electSooner and tellStart
 	info       leaderInfo     // of the route
 	route      route          // nil: none
 	announced  bool           // the machine knows of the route
@@ -137,6 +137,7 @@ func (r *router) updateRoute() {
 		r.reporter.follow(now, records)
 	case r.route != nil && !r.announced && r.route.Ready():
 		r.reporter.wanted.send()
+		r.tellStart()
 		if !v.stops && r.reporter.isRecent() {
 			r.startFollowing()
 		}
@@ -278,9 +279,14 @@ func (r *router) leaveLeadership(cause error) {
 	}
 }
 
-// hasLeader is called when this node leads or follows. The first time, it tells the other members of the start.
+// hasLeader is called when this node leads or follows.
 func (r *router) hasLeader() {
 	r.watchdog.look() // the node has a quorum from now on, and not from the next look
+	r.tellStart()
+}
+
+// tellStart tells the other members once that this node has started, so that they log their warnings about it again.
+func (r *router) tellStart() {
 	if !r.known {
 		r.known = true
 		r.helpers.Go(func() { r.notices.send(r.ctx, peer.RequestStarted) })
