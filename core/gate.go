@@ -67,6 +67,7 @@ func (n *Node) wireGate(claims gate.Claims) {
 		SmallestMemory: n.memory.gate.SmallestLimit,
 		LargeDeletes:   compound.NewLarge(n.cfg.Feed),
 		Revocations:    n.logins.revocations,
+		Stale:          func() error { return n.refusal(needRecentData) },
 		Shortage:       n.shortage.reason, Sync: n.Sync, Audit: n.sessions.audit.refusal, Logger: n.logger,
 	})
 	n.memory.clients = n.gate.Budget()

@@ -25,10 +25,16 @@ type ProviderUser = login.ProviderUser
 // LogIn implements sdk.Authenticator. A member without recent data calls no login wrong, because the password or the token
 // may be newer than its state.
 func (n *Node) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
-	if n.isStarting() && (!n.logins.isOfFileUser(c) || n.startsAlone()) { // operators must reach a member that cannot start
+	switch {
+	case !n.isStarting():
+	case !n.logins.isOfFileUser(c):
 		if err := n.mayAnswer(ctx, needAccounts); err != nil {
 			return nil, err
 		}
+	case n.startsAlone(): // the caller's next request needs the start, but operators must reach a member whose start is long
+		briefly, cancel := context.WithTimeout(ctx, sdk.OutageDelay)
+		defer cancel()
+		_ = n.awaitStart(briefly)
 	}
 	if err := n.opener.firstAdmin.ensureFor(ctx, c.User); err != nil {
 		return nil, err

@@ -197,6 +197,13 @@ func TestStartingMemberAnswersNobody(t *testing.T) {
 		if got := openClient(t, n, sdk.Login{ReadOnly: true}).must(get("/switch")).Result.Data; string(got) != "old" {
 			t.Errorf("a read-only session reads %q", got)
 		}
+		reader := openClient(t, n, sdk.Login{ReadOnly: true})
+		if err := reader.Submit(within(t), 1, &sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: []byte(fresh)}); err == nil {
+			replies := make([]sdk.Message, 1)
+			if count, _ := reader.Next(within(t), replies); count > 0 {
+				t.Errorf("a recent token in a read-only session gets %v, want the end of the connection", replies[0].Code)
+			}
+		}
 
 		c.restart(1)
 		awaitServing(t, n)

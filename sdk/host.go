@@ -12,7 +12,8 @@ import (
 // Optional interfaces such as [Snapshotter] describe further capabilities. Call them through [Complete].
 //
 // A member that is starting answers no login and no read. These calls wait for the first election, and fail with
-// ErrNotServing after [OutageDelay]. A feed from Follow waits until the member has caught up.
+// ErrNotServing after [OutageDelay]. At the only voter, and for a feed from Follow, they wait until the member has caught
+// up.
 type Host interface {
 	// Open makes or resumes a session. It is replicated before Open returns. Errors: ErrNoSession, ErrAhead,
 	// ErrNotServing, or what ctx says.

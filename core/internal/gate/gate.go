@@ -55,6 +55,7 @@ type Config struct {
 	Store        *store.Store
 	Logins       *login.Checker
 	Revocations  *login.Revocations
+	Stale        func() error // returns an error if the state may lack recent writes; only read-only sessions call it
 	Validators   *admit.Door
 	Operators    *control.Controller
 	Backpressure *backpressure.Service

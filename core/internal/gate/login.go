@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -39,6 +40,8 @@ func (s *Session) LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error)
 	switch {
 	case errors.Is(err, sdk.ErrNoAccount), given.AccountsOnly && !access.IsToken(secret) && errors.Is(err, sdk.ErrWrongLogin):
 		return nil, nil
+	case errors.Is(err, sdk.ErrWrongLogin) && s.readOnly: // the password or the token may be newer than the state
+		return nil, cmp.Or(s.cfg.Stale(), err)
 	case errors.Is(err, sdk.ErrTooManyLogins) && !given.AccountsOnly && s.plugin != "": // its session goes on
 		return nil, errors.Join(err, sdk.CodeConnectionLoss)
 	}
