@@ -40,6 +40,7 @@ type standby struct {
 
 	ours, theirs string // the cluster of the server, and that of the file changes
 	changes      string
+	abandoned    string // the file changes when this follower last took over; it does not tell who writes now
 	listed       bool   // the store has answered once
 	isCovered    bool   // another follower of our cluster was seen to run
 	told         string // the last note
@@ -64,7 +65,7 @@ func (s *standby) run(ctx context.Context) error {
 			s.tell("no other 'grove backup follow' writes %s any more: taking over", s.Dir)
 		}
 		f := &follower{Following: s.Following, started: time.Now()}
-		f.Store = store
+		f.Store, s.abandoned = store, s.changes
 		if err = errors.Join(f.write(ctx), lock.Close()); !errors.Is(err, storage.ErrReplaced) || ctx.Err() != nil {
 			return err
 		}
@@ -156,7 +157,9 @@ func (s *standby) ask(ctx context.Context, server Server) (zxid int64, err error
 	return reply.Zxid, nil
 }
 
-func (s *standby) isForeign() bool { return s.theirs != "" && s.theirs != s.ours }
+func (s *standby) isForeign() bool {
+	return s.theirs != "" && s.theirs != s.ours && s.changes != s.abandoned
+}
 
 // watch returns nil when the writer has stopped. The session of server is newer than the list before.
 func (s *standby) watch(ctx context.Context, server Server, before offline.Uploads) error {

@@ -275,3 +275,41 @@ func TestBothCommandsSurviveARestoreOfTheCluster(t *testing.T) {
 		first.end()
 	})
 }
+
+// slowUploads is a way to a bucket on which each upload takes two seconds.
+type slowUploads struct{ *fakeBucket }
+
+func (s slowUploads) Put(ctx context.Context, name string, content io.Reader) error {
+	time.Sleep(2 * time.Second)
+	return s.fakeBucket.Put(ctx, name, content)
+}
+
+// Two commands start together after a restore, and both take over from the dead command of the old cluster. The loser finds
+// the old cluster's changes while the winner uploads its base, and must not take the winner for that cluster.
+func TestCommandsThatTakeOverTogetherBothKeepRunning(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		b, store := newBucket()
+		cfg := Following{Store: store, Dir: prefix, MaxSize: 1 << 30, Pause: time.Second}
+		old := follow(t, openSource(t, core.Config{Dir: t.TempDir()}), cfg)
+		old.awaitNote("is complete", 1)
+		time.Sleep(time.Minute)
+		var left map[string][]byte
+		must(0, b.do("copy", func() { left = maps.Clone(b.objects) }))
+		old.end()
+		b.objects = left
+
+		restored := openSource(t, core.Config{Dir: t.TempDir()})
+		var both []*following
+		for _, delay := range []time.Duration{0, 100 * time.Millisecond} {
+			cfg.Store = storage.InBucket(context.Background(), slowUploads{b})
+			time.Sleep(delay)
+			both = append(both, follow(t, restored, cfg))
+		}
+		time.Sleep(5 * time.Minute)
+		if both[0].noted(waits)+both[1].noted(waits) == 0 {
+			t.Errorf("no command waits for the other: %q and %q", both[0].notes, both[1].notes)
+		}
+		both[0].end()
+		both[1].end()
+	})
+}
