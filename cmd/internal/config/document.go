@@ -69,6 +69,12 @@ func (d *Document) Text(key string) string {
 	return text
 }
 
+// IsBlank reports whether the file has a key with nothing behind it, not even null.
+func (d *Document) IsBlank(key string) bool {
+	section, i := findKey(d.root.Content[0], key)
+	return i >= 0 && d.Values[key] == nil && section.Content[i+1].Value == ""
+}
+
 // Set gives a key a value. With nil it deletes the key, so that the default applies.
 func (d *Document) Set(key string, value any) {
 	section, i := findKey(d.root.Content[0], key)

@@ -16,6 +16,8 @@ import (
 
 const reloadAdvice = "Copy the members' files to their hosts, and send the servers SIGHUP."
 
+const hostEditsAdvice = "If you have edited a koanf.yaml on its host, first copy it back, and repeat this command."
+
 // change returns a RunE function that lets edit change the folder. It prints the files with a new content, and then
 // the advice that edit has returned.
 func (in *initializer) change(edit func(f *clusterdir.Folder, args []string) (advice string, err error)) func(*cobra.Command, []string) error {
@@ -83,7 +85,8 @@ func (in *initializer) moveMemberCommand() *cobra.Command {
 		Example: "  grove init move-member n1=10.0.1.1 n2=10.0.1.2 n3=10.0.1.3", Args: cobra.MinimumNArgs(1),
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
 			return "Stop the members that move, and take their data directories along. Copy every member's directory to its host.\n" +
-				"Start the members that moved, and then restart the others one at a time. Give the clients the new addresses.", f.MoveMembers(args)
+				"Start the members that moved, and then restart the others one at a time. Give the clients the new addresses.\n" +
+				hostEditsAdvice, f.MoveMembers(args)
 		}),
 	}
 	in.addDaysFlag(cmd)
@@ -106,7 +109,7 @@ func (in *initializer) configureCommand() *cobra.Command {
 				return errors.New("init configure: name a file with settings, or give --encrypt, --require-login, --name or --copy")
 			}
 			return in.change(func(f *clusterdir.Folder, _ []string) (string, error) {
-				advice := "Copy the members' files to their hosts, and restart the members one at a time."
+				advice := "Copy the members' files to their hosts, and restart the members one at a time.\n" + hostEditsAdvice
 				if s.Encrypt {
 					advice += "\n" + in.keyAdvice()
 				}

@@ -116,11 +116,13 @@ func (c *memberConfig) listedAddress() string {
 	return ""
 }
 
-// noteOldHost warns of the settings that still have the old host of a member. They may mean another program on that host.
+// noteOldHost warns of the settings that may still belong to the old machine of a member.
 func (f *Folder) noteOldHost(c *memberConfig, now Member) {
 	for _, key := range c.Keys() {
-		if c.Host != now.Host && !slices.Contains(ownKeys, key) && word(c.Host).MatchString(fmt.Sprint(c.Values[key])) {
-			f.warn("%s of %s still has the old host %s: if that is wrong, change it with 'grove init configure'", key, c.ID, c.Host)
+		host, _, _ := parse.HostPort(c.Text(key))
+		isBound := strings.Contains(key, "listen") && host != now.Host && net.ParseIP(host).IsGlobalUnicast()
+		if c.Host != now.Host && !slices.Contains(ownKeys, key) && (isBound || word(c.Host).MatchString(fmt.Sprint(c.Values[key]))) {
+			f.warn("%s of %s stays %s: if that is wrong, change it with 'grove init configure'", key, c.ID, show(key, c.Values[key]))
 		}
 	}
 }

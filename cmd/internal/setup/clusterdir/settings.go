@@ -160,6 +160,9 @@ func (f *Folder) merge(c *memberConfig, s Settings) error {
 	if s.Patch != nil {
 		for _, key := range s.Patch.Keys() {
 			value := s.Patch.Values[key]
+			if s.Patch.IsBlank(key) {
+				return fmt.Errorf("%s: %s has no value: write null to restore the default", s.Patch.Name, key)
+			}
 			if s.Only == "" && f.members.isOwnSetting(key, value) {
 				return fmt.Errorf("%s: %s differs from member to member: use --member, or 'grove init move-member' for an address", s.Patch.Name, key)
 			}
@@ -281,10 +284,16 @@ func (f *Folder) encrypt(configs []*memberConfig) (err error) {
 			f.files.put(file, content, secretMode)
 		}
 		c.set(keySetting, config.FolderPrefix+KeyFile)
-		if keys, err := f.keysOf(c); err != nil {
+		keys, err := f.keysOf(c)
+		if err != nil {
 			return err
-		} else if keys.KeyID() == "" {
+		}
+		if keys.KeyID() == "" {
 			return fmt.Errorf("the key file of %s turns encryption off: run 'grove key rotate %s', and add --copy with that file", c.ID, f.files.path(KeyFile))
+		}
+		original, _ := f.files.read(KeyFile)
+		if kept, err := datakey.Parse(KeyFile, original); err != nil || !kept.HasKey(keys.KeyID()) {
+			f.warn("%s keeps its own key, which %s lacks: keep a copy of the member's file too", c.ID, f.files.path(KeyFile))
 		}
 	}
 	return nil

@@ -128,6 +128,7 @@ func TestBadChangesOfSettingsChangeNothing(t *testing.T) {
 	for want, edit := range map[string]func(*Folder) error{
 		"log.levle (file patch.yaml)":     configure(Settings{}, "log: {levle: warn}"),
 		"log.level (file patch.yaml)":     configure(Settings{Names: []string{"lb"}}, "log: {level: loud}"),
+		"require_login has no value":      configure(Settings{}, "auth:\n  require_login:\n"),
 		"indented with a tab":             configure(Settings{}, "log:\n\tlevel: warn"),
 		"contradicts auth.require_login":  configure(Settings{RequireLogin: true}, "zookeeper.require: [digest]"),
 		"node.id differs":                 configure(Settings{}, "node.id: x"),
@@ -182,6 +183,20 @@ func TestNewMemberOfAFolderThatWasEditedByHand(t *testing.T) {
 	wantRefusal(t, opts, "differ in auth.require_login", add("e", Joining{}))
 	if change(t, opts, add("e", Joining{Like: "n2"})); !load(t, opts, "n5").RequireLogin {
 		t.Error("n5 is not like n2")
+	}
+}
+
+func TestCommandsNameWhatTheyLeaveAlone(t *testing.T) {
+	opts := create(t, "a", "b")
+	writeFile(t, opts, KeyFile, string(datakey.Generate()))
+	writeFile(t, opts, "members/n1/"+KeyFile, string(datakey.Generate()))
+	if got := warningsOf(t, opts, configure(Settings{Encrypt: true}, "")); !strings.Contains(got, "n1 keeps its own key") {
+		t.Errorf("warnings: %s", got)
+	}
+	change(t, opts, configure(Settings{Only: "n1"}, "listen.admin: 192.168.0.1:9180\nnats.url: nats://a:4000"))
+	if got := warningsOf(t, opts, move("n1=c")); !strings.Contains(got, "listen.admin of n1 stays 192.168.0.1:9180") ||
+		!strings.Contains(got, "nats.url of n1 stays") || strings.Count(got, "stays") != 2 {
+		t.Errorf("warnings: %s", got)
 	}
 }
 
