@@ -6,9 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/replica/membership"
 )
 
 // restore starts a new cluster with the data of a stopped node. Its nodes are m1, m2 and so on.
@@ -122,6 +124,111 @@ func TestRestoreAWholeLog(t *testing.T) {
 		}
 		if got := n.state(); !slices.Equal(got, []string{"record"}) {
 			t.Errorf("records %q", got)
+		}
+	})
+}
+
+// loseDisk gives a node an empty disk, and starts the node twice with its configuration. The node must vote again.
+func (c *testNodes) loseDisk(n *testNode, want string) {
+	c.t.Helper()
+	c.kill(n)
+	c.wipe(n)
+	c.start(n)
+	c.settle()
+	c.stop(n)
+	c.start(n)
+	c.settle()
+	n.propose(c.t, "from "+n.cfg.ID)
+	c.same()
+	members := n.log.Status().Members
+	if got := idsOf(members); got != want || slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Observer }) {
+		c.t.Fatalf("%s has the members %v, want the voters %s", n.cfg.ID, members, want)
+	}
+}
+
+// restoreWithout3 restores n1, n2 and n4, which has replaced n3. Their configurations do not have that list.
+func (c *testNodes) restoreWithout3() (n1, n2, n4 *testNode) {
+	n1, n2 = c.nodes[0], c.nodes[1]
+	n1.propose(c.t, "old")
+	c.settle()
+	for _, n := range c.nodes {
+		c.stop(n)
+	}
+	n4 = c.joining("n4", n1, n2)
+	old, err := disk.OpenFolder(n1.cfg.Dir)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer old.Close()
+	for _, n := range []*testNode{n1, n2, n4} {
+		n.cfg.Dir += "-restored"
+		backup := disk.Backup{Entries: old.Entries(1), Configured: n.cfg.Members}
+		if err := disk.Create(n.cfg.Dir, []cluster.Member{n1.place(), n2.place(), n4.place()}, backup); err != nil {
+			c.t.Fatal(err)
+		}
+		c.start(n)
+	}
+	c.settle()
+	return n1, n2, n4
+}
+
+func TestEveryRestoredMemberSurvivesTheLossOfItsDisk(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		n1, n2, n4 := c.restoreWithout3()
+		for _, n := range []*testNode{n2, n4, n1} {
+			c.loseDisk(n, "n1 n2 n4")
+		}
+	})
+}
+
+// Without a leader, a restored member that has lost its disk waits, and does not blame its configuration.
+func TestRestoredMemberWithoutDataWaitsForALeader(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		_, n2, n4 := c.restoreWithout3()
+		c.kill(n4)
+		c.kill(n2)
+		c.wipe(n2)
+		c.start(n2)
+		pass(10 * time.Second)
+		if why := fmt.Sprint(n2.log.members.NoLeaderReason()); !strings.Contains(why, "waits until their leader takes it back") {
+			t.Errorf("n2 says: %s", why)
+		}
+		c.start(n4)
+		c.settle()
+		c.same()
+	})
+}
+
+// After a rescue only the survivor has the first list, and the other members have joined.
+func TestRescuedMemberSurvivesTheLossOfItsDisk(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		n1, n2, n3 := c.loseSite()
+		for _, n := range []*testNode{n1, n2} {
+			c.wipe(n)
+			n.cfg.Members, n.cfg.Join = nil, []string{n3.place().Addr}
+			c.start(n)
+			c.settle()
+		}
+		c.loseDisk(n3, "n1 n2 n3")
+		c.loseDisk(n1, "n1 n2 n3")
+
+		// A node at another address is not that member, whether it has a list or joins.
+		c.kill(n3)
+		stranger := c.add("elsewhere")
+		stranger.host, stranger.cfg.ID = "elsewhere", "n3"
+		stranger.cfg.Members = []cluster.Member{n1.place(), n2.place(), stranger.place()}
+		c.start(stranger)
+		pass(10 * time.Second)
+		if why := stranger.log.members.NoLeaderReason(); !errors.Is(why, membership.ErrOtherCluster) {
+			t.Errorf("the node at another address says: %v", why)
+		}
+		c.kill(stranger)
+		stranger.cfg.Members, stranger.cfg.Join = nil, []string{n1.place().Addr}
+		if err := c.open(stranger); err == nil || !strings.Contains(err.Error(), "remove the member first") {
+			t.Errorf("the node at another address joins: %v", err)
 		}
 	})
 }

@@ -58,11 +58,11 @@ func (j *joiner) begin(conf *raft.Config) error {
 	if len(j.Join) == 0 && !hasLog && len(j.Members) > 1 {
 		return j.prepareBootstrap()
 	}
+	if len(j.Join) > 0 {
+		return j.joinOrReturn(hasLog)
+	}
 	j.Port.AllowRaft()
-	switch {
-	case len(j.Join) > 0:
-		return j.join(hasLog)
-	case hasLog:
+	if hasLog {
 		return nil
 	}
 	if err := j.found(cluster.NewID(j.Members), j.Level); err != nil {
@@ -78,6 +78,20 @@ func (j *joiner) begin(conf *raft.Config) error {
 func (j *joiner) setCluster(id cluster.ID) error {
 	j.Port.SetCluster(id)
 	return j.Store.SetCluster(id)
+}
+
+// joinOrReturn is join, except for a voter that has lost its data. The leader must reach that node before it takes the node
+// back, so becomeMember asks for that when the port is open.
+func (j *joiner) joinOrReturn(hasLog bool) error {
+	err := j.join(hasLog)
+	if errors.Is(err, ErrRefused) && !hasLog && !j.Observer && j.Port.Cluster() == 0 {
+		if id := j.clusterOfJoin(); id != 0 {
+			j.Port.SetCluster(id)
+			return nil
+		}
+	}
+	j.Port.AllowRaft()
+	return err
 }
 
 // join asks the members in Config.Join to add this node. A node that has a log was added before: it only checks that it

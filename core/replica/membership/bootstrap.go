@@ -88,6 +88,9 @@ func (j *joiner) bootstrapOrRejoin() {
 }
 
 func (j *joiner) tryBootstrapOrRejoin() error {
+	if len(j.Join) > 0 { // see joinOrReturn
+		return j.rejoin(j.Port.Cluster())
+	}
 	others := j.askOthers()
 	if others.haveData() {
 		j.proposal.Store(uint64(others.decided()[0].id)) // for likelyCluster
@@ -126,7 +129,7 @@ func (j *joiner) likelyCluster() cluster.ID {
 func explainOtherCluster(err error) error {
 	if isOtherCluster(err) {
 		return fmt.Errorf("%w. cluster.members must be the list with which the cluster began, the same, to the letter, on every node. A new "+
-			"member of a running cluster needs cluster.join instead. One that has lost its data folder can be removed and join again", err)
+			"member of a running cluster needs cluster.join instead. One that has lost its data folder returns when a leader lists it at its address", err)
 	}
 	return err
 }

@@ -26,6 +26,28 @@ func (j *joiner) rejoin(id cluster.ID) error {
 	return nil
 }
 
+// isMemberOf reports whether the leader of a cluster lists this node at its address. It asks through the member via. The
+// answer counts for more than the configured list, which a restore or a rescue leaves as it was.
+func (j *joiner) isMemberOf(id cluster.ID, via cluster.Member) bool {
+	if id == 0 {
+		return false
+	}
+	reply, err := j.ask.askAt(j.ctx, via, peer.Request{Kind: peer.RequestIsMember, Cluster: id, Member: cluster.Member{ID: j.Self.ID}})
+	return err == nil && reply.Kind == peer.Done && reply.Text == j.Self.Addr
+}
+
+// clusterOfJoin returns the cluster behind Config.Join if that cluster lists this node at its address, and otherwise 0.
+func (j *joiner) clusterOfJoin() cluster.ID {
+	for _, m := range j.joinTargets() {
+		// No cluster fits noList, and the refusal names the cluster.
+		reply, err := j.Port.Ask(j.ctx, m.Addr, peer.Request{Kind: peer.RequestStanding, After: uint64(noList)}, peer.QuickReply)
+		if id := refusingCluster(reply); err == nil && j.isMemberOf(id, m) {
+			return id
+		}
+	}
+	return 0
+}
+
 // askToReturn has the leader of a cluster make this member an observer, and notes that it is to vote again.
 func (j *joiner) askToReturn(id cluster.ID) error {
 	before := j.Port.Cluster()

@@ -49,8 +49,9 @@ func (j *joiner) answerStanding(r peer.Request) peer.Reply {
 		}
 	}
 	members := j.members()
-	// The id does not fit if release 0.4.0 has restored the cluster, or if the list has the members after a change.
-	if !j.Port.Cluster().Fits(list) && (stage != withData || listID(members) != list) {
+	// The id does not fit a list of the members after a change, or a list that the configurations have kept through a restore.
+	isKnown := list != noList && (list == listID(members) || list == listID(j.Members))
+	if !j.Port.Cluster().Fits(list) && (stage != withData || !isKnown) {
 		return refuseOtherCluster(list, j.Port.Cluster())
 	}
 	if reply, refused := j.refuseOtherNode(r.Member.ID); refused {
@@ -90,6 +91,9 @@ func (j *joiner) askStanding(m cluster.Member) (s standing, err error) {
 	reply, err := j.Port.Ask(j.ctx, m.Addr, request, peer.QuickReply)
 	if err != nil {
 		return s, err
+	}
+	if id := refusingCluster(reply); j.isMemberOf(id, m) {
+		return standing{stage: withData, id: id}, nil
 	}
 	if reply.Kind != peer.Done {
 		return s, j.explainRefusal(m, reply)
