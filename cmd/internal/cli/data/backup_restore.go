@@ -34,8 +34,8 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			"began empty and has fewer nodes than another, you must choose with --cluster or --until.\n\n" +
 			"--key-file decrypts the backup. It also encrypts the data directory, unless --for or --config names the member's settings.\n\n" +
 			pipeHelp + "\n\n" +
-			"To restore a cluster, restore the same backup on each member, with --for and the same --members and --until. Root gives\n" +
-			"the new files to the owner of the data directory.\n\n" +
+			"To restore a cluster, restore the same backup on each member, with --for and the same --until. The voters of the\n" +
+			"backup form the new cluster. Root gives the new files to the owner of the data directory.\n\n" +
 			"The new cluster does not renew the leases of the backup, so their holders learn that they have lost their locks. The\n" +
 			"nodes of a lease stay for its time to live.\n\n" +
 			"With --path, bring one subtree into the running cluster at --server instead, with ordinary writes: create the nodes that are\n" +
@@ -64,6 +64,10 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 				return restoreSubtree(cmd.Context(), env, args[0], moment, &subtree, keys)
 			}
 			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, above, &target, keys, keepLeases)
+			if errors.Is(err, errJoinsLater) {
+				fmt.Fprintln(env.Out.Stderr, err)
+				return nil
+			}
 			if errors.Is(err, errOtherMembers) {
 				return &cli.ExitError{Err: err, Status: cli.ExitUsage}
 			}
@@ -71,6 +75,9 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 				return explainDamage(from, err)
 			}
 			printWarnings(env.Out, lostProtection(from, reached, target.file != ""))
+			if target.guessed && (len(target.members) > 1 || len(target.configured) > 1) {
+				fmt.Fprintf(env.Out.Stderr, "the new cluster has the voters %s\n", joinMembers(target.members))
+			}
 			if reached == nil {
 				fmt.Fprintf(env.Out.Stderr, "%s is the data folder of node %s of a new cluster; no running server was changed\n", target.dir, target.node)
 				return nil
@@ -105,7 +112,7 @@ func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline
 	}
 	from.KeepLeases, from.Configured = keepLeases, to.configured
 	if to.guessed {
-		from.CheckVoters = to.checkVoters
+		from.ChooseMembers = to.chooseMembers
 	}
 	if keepLeases && from.OnlyKeys() != "" {
 		printWarnings(env.Out, []string{"the file lacks the locks of the HTTP API, and with --keep-leases their holders do not learn that"})

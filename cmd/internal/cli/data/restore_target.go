@@ -23,8 +23,8 @@ type restoreTarget struct {
 	members    []cluster.Member // of the new cluster
 	configured []cluster.Member // cluster.members in the file, with which the member must be able to start
 
-	guessed bool // members come from the file
-	joined  bool // the file has cluster.join
+	guessed bool     // members come from the file, until chooseMembers has seen the backup
+	join    []string // cluster.join in the file
 }
 
 func (t *restoreTarget) addFlags(cmd *cobra.Command) {
@@ -68,24 +68,39 @@ func (t *restoreTarget) readSettings(flags *pflag.FlagSet) error {
 	}
 	if !flags.Changed("members") {
 		t.list = cmp.Or(joinMembers(t.configured), t.node+"="+cfg.Listen.Peer)
-		t.guessed, t.joined = true, len(cfg.Cluster.Join) > 0
+		t.guessed, t.join = true, cfg.Cluster.Join
 	}
 	return flags.Set("config", t.file)
 }
 
-var errOtherMembers = errors.New("the settings do not list the members that the cluster had")
+var (
+	errOtherMembers = errors.New("the settings do not list the members that the cluster had")
+	errJoinsLater   = errors.New("needs no restore")
+)
 
-// checkVoters refuses a list of members from settings that the cluster has outgrown. With that list, the machines would
-// restore different clusters, or wait for members that are gone.
-func (t *restoreTarget) checkVoters(voters []cluster.Member) error {
+// chooseMembers returns the members of the new cluster. Every machine must get the same list, and settings do not follow
+// a change of the members, so it prefers the voters of the backup. Settings count if they give these voters new addresses.
+func (t *restoreTarget) chooseMembers(old cluster.ID, voters []cluster.Member) ([]cluster.Member, error) {
+	named := func(list []cluster.Member, id string) int {
+		return slices.IndexFunc(list, func(m cluster.Member) bool { return m.ID == id })
+	}
 	same := len(voters) == len(t.members)
 	for _, voter := range voters {
-		same = same && slices.ContainsFunc(t.members, func(m cluster.Member) bool { return m.ID == voter.ID })
+		same = same && named(t.members, voter.ID) >= 0
 	}
-	if (same || len(voters) == 0) && !t.joined {
-		return nil
+	joined, isVoter := len(t.join) > 0, slices.Contains(voters, t.members[named(t.members, t.node)])
+	outdated := len(t.members) > 1 && (!same || old.Fits(cluster.NewID(t.members)))
+	switch {
+	case isVoter && (joined || outdated):
+		t.members = voters
+	case !joined && (same || len(voters) == 0):
+	case named(voters, t.node) < 0 && slices.ContainsFunc(voters, func(m cluster.Member) bool { return slices.Contains(t.join, m.Addr) }):
+		return nil, fmt.Errorf("%s %w: it joins the voters of the backup when it starts. Restore %s first, and remove those that are gone "+
+			"with 'grove member remove'", t.node, errJoinsLater, joinMembers(voters))
+	default:
+		return nil, fmt.Errorf("%w: give the same list on each machine, such as --members %s", errOtherMembers, joinMembers(voters))
 	}
-	return fmt.Errorf("%w: give the same list on each machine, such as --members %s", errOtherMembers, joinMembers(voters))
+	return t.members, nil
 }
 
 // joinMembers returns a value for --members.

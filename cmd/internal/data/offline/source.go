@@ -28,8 +28,9 @@ type Source struct {
 
 	Configured []cluster.Member // cluster.members, with which a restored member may start although the restore lists others
 
-	// CheckVoters, unless it is nil, gets the voters of the old cluster, and can refuse a restore.
-	CheckVoters func([]cluster.Member) error
+	// ChooseMembers, unless it is nil, gets the id and the voters of the old cluster. It returns the members of the new
+	// cluster, or refuses the restore.
+	ChooseMembers func(old cluster.ID, voters []cluster.Member) ([]cluster.Member, error)
 
 	piped []byte // the whole backup, because readers go through it several times; nil for a file or a folder
 
