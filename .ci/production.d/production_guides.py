@@ -23,6 +23,12 @@ def guide(page: str, heading: str) -> list[str]:
     return [manual.script_of(f"```sh\n{block}```") for block in listings(page, heading, "sh")]
 
 
+def quoted(page: str, beginning: str) -> str:
+    """Returns the only text in backticks that has this beginning."""
+    text, = re.findall(rf"`({re.escape(beginning)}[^`]*)`", (manual.ROOT / manual.PAGES / f"{page}.md").read_text(encoding="utf8"))
+    return text
+
+
 def renamed(text: str, names: dict[str, str]) -> str:
     """Replaces the names of an example, each of which must occur."""
     for name in names:

@@ -89,6 +89,15 @@ class Machine:
     def install_package(self) -> None:
         self.run("sudo $SOURCE/.ci/production.d/install-package")
 
+    def move_to(self, address: str) -> None:
+        self.run(f"sudo ip address del {self.address}/24 dev host0; sudo ip address add {address}/24 dev host0")
+        self.address = address
+
+    def files_with(self, text: str) -> list[str]:
+        """Returns the files that this machine has written, and that contain a text."""
+        written = f"/proc/{self.container.pid}/cwd/machines/{self.name}/upper"
+        return subprocess.run(["grep", "-rlF", text], cwd=written, check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
+
     def cut_off(self, *peers: "Machine") -> None:
         """Drops all packets between this machine and the peers."""
         addresses = ", ".join(peer.address for peer in peers)

@@ -5,10 +5,11 @@ import re
 import time
 
 from production_clients import LOG, Clients, acknowledged, await_writes
-from production_guides import guide, listings, renamed
-from production_site import Machine, site, wait
+from production_guides import guide, listings, quoted, renamed
+from production_site import Machine, host, site, wait
 
 UPLOAD_SECONDS = 10  # A write reaches the bucket within this time.
+SECRET = "correct horse battery staple"
 
 
 class Production:
@@ -22,7 +23,7 @@ class Production:
         self.desk.run(init + edit)
         for name in ("n1", "n2", "n3"):
             self.new_machine(name).run(renamed(self.start, {"n1": name}))
-        self.desk.run(check)
+        self.desk.run(f"{check}\ngrove create /password '{SECRET}'")
         self.clients = Clients(self.desk)
         settings, follow, await_backup = guide("buckets", "Upload every change")
         self.desk.run(renamed(settings, {"aws_access_key_id = shop": "aws_access_key_id = grove"}))
@@ -50,6 +51,9 @@ class Production:
         time.sleep(max(0, written + UPLOAD_SECONDS - time.time()))
         rehearsal, = guide("buckets", "Rehearse a restore")
         self.desk.run(renamed(rehearsal, {"greeting": f"{LOG[1:]}/{node}", "Hello from a service": f"write {node}"}))
+        self.passed(stage)
+
+    def passed(self, stage: str) -> None:
         print(f"ok production: {stage}, at {time.monotonic() - self.started:.0f} s")
 
     def rehearse_a_restore(self) -> None:
@@ -61,12 +65,13 @@ comes '…of another cluster uses this prefix…'"""
         self.desk.run(renamed(rehearsal, {"kill": f"{follow}\nkill"}))
         self.check("rehearse a restore")
 
-    def replace_a_member(self) -> None:
+    def replace_a_member(self, old: str, new: str) -> None:
         replace, await_vote = guide("production", "Replace a machine")
-        self.members.pop("n3").destroy()
-        self.desk.run(replace)
-        self.new_machine("n4").run(renamed(self.start, {"n1": "n4"}))
-        self.desk.run(await_vote)
+        names = {"n4": new, "10.0.0.4": f"10.0.0.{new[1:]}"}
+        self.members.pop(old).destroy()
+        self.desk.run(renamed(replace, {"n3": old, **names}))
+        self.new_machine(new).run(renamed(self.start, {"n1": new}))
+        self.desk.run(renamed(await_vote, names))
         self.check("replace a member", may_fail=True)
 
     def rotate_the_ca(self) -> None:
@@ -96,14 +101,14 @@ comes '…of another cluster uses this prefix…'"""
         n1.run(inspect + renamed(rescue, {"n3": "n1"}))
         n1.reconnect()
         self.desk.run("grove member remove n1")  # "Undo a mistaken rescue" says this in words
-        self.add_again("n1")
+        self.add_again("n1", has_data=True)
         self.check("a false alarm, and the way back from its rescue", may_fail=True)
 
-    def add_again(self, name: str) -> None:
-        move_data, join = guide("rescue", "Add the other members")
-        others = ",".join(f"{machine.address}:2888" for other, machine in self.members.items() if other != name)
-        names = {"n1": name, "10.0.0.1": self.members[name].address, "10.0.0.2:2888,10.0.0.3:2888": others}
-        self.members[name].run(renamed(move_data + join, names))
+    def add_again(self, name: str, has_data: bool) -> None:
+        write_directory, move_data, join = guide("rescue", "Add the other members")
+        names = {"n1": name, "10.0.0.1": self.members[name].address}
+        self.desk.run(renamed(write_directory, names))
+        self.members[name].run((move_data if has_data else "") + renamed(join, names))
 
     def rescue(self) -> None:
         ask, = guide("rescue", "Check that the majority is lost")
@@ -112,12 +117,11 @@ comes '…of another cluster uses this prefix…'"""
         for name in ("n1", "n4"):
             self.members.pop(name).destroy()
         wait(lambda: not self.desk.succeeds("grove --server 10.0.0.2 --retry=false ready"), "n2 has lost its leader")
-        self.desk.run(renamed(ask, {"10.0.0.2": "10.0.0.4"}))
+        self.desk.run(renamed(ask, {"10.0.0.1": "10.0.0.4", "10.0.0.2": "10.0.0.1"}))  # n1 was added last
         self.members["n2"].run(inspect + renamed(rescue, {"n3": "n2"}) + start)
-        copy = self.start.splitlines()[0]  # "but do not start the service"
         for name in ("n1", "n4"):
-            self.new_machine(name).run(renamed(copy, {"n1": name}))
-            self.add_again(name)
+            self.new_machine(name)
+            self.add_again(name, has_data=False)
         self.check("rescue", may_fail=True, may_lose_after=lost_at - 1)  # The survivor may lack the last write.
 
     def lose_all_members(self) -> None:
@@ -129,26 +133,100 @@ comes '…of another cluster uses this prefix…'"""
             machine.destroy()
         for name in self.members:
             self.new_machine(name)
-        # The settings do not list n4, so the first attempt fails, and prints the flag that all machines need.
-        refusal = self.members["n1"].run("\n".join(commands[:2]) + "\ncomes '…--members n1=…'")
-        flag = re.findall(r"--members n1=[\w=.:,]+\d", refusal)[-1]
         for name, machine in self.members.items():
-            machine.run(renamed(restore, {"n1": name, "koanf.yaml": f"koanf.yaml {flag}"}))
+            machine.run(renamed(restore, {"n1": name}))
         for name, machine in self.members.items():
             machine.run(start)
         self.desk.run(check)
         self.check("lose all members", may_fail=True, may_lose_after=lost_at - UPLOAD_SECONDS)
+
+    def schedule_nightly_backups(self) -> None:
+        """n1 has the timer of the package, whose steps the guide gives in words. n2 has the script."""
+        account, save = guide("backup", "Save a running cluster")
+        self.desk.run(renamed(account, {"localhost:2281": "10.0.0.1:2281,10.0.0.2:2281"}) + save)
+        self.members["n1"].run(f"""sudo cp -r grove-cluster/nightly /etc/grove/
+                                   echo '{quoted("backup", "FLAGS=")}' | sudo tee /etc/grove/backup.env
+                                   sudo systemctl enable --now grove-backup.timer""")
+        self.members["n2"].run(*guide("backup", "Schedule nightly backups"))
+        for name, directory in ("n1", "/var/backups/grove"), ("n2", "/srv/grove-backup"):
+            self.members[name].run(f"""sudo systemctl start grove-backup
+                sudo sh -c 'grove backup verify {directory}/*.grove --key-file grove-cluster/nightly/backup.key'""")
+        self.check("nightly backups")
+
+    def restore_without_a_bucket(self) -> None:
+        """Restores the file of a nightly backup on the old machines."""
+        _, move_data, _ = guide("rescue", "Add the other members")
+        restore, = (line for line in guide("backup", "Restore a cluster")[0].splitlines() if line.startswith("grove backup"))
+        saved_at = time.time()
+        self.members["n1"].run("sudo systemctl start grove-backup; sudo sh -c 'cp $(ls /var/backups/grove/* | tail -n 1) last.grove'")
+        for machine in self.members.values():
+            machine.run(move_data)
+        for machine in self.members.values():
+            machine.run("KEY=grove-cluster/nightly/backup.key CONFIG=/etc/grove/koanf.yaml\nsudo " + renamed(restore, {"monday": "last"}))
+        for machine in self.members.values():
+            machine.run("sudo systemctl start grove")
+        self.check("restore a nightly backup", may_fail=True, may_lose_after=saved_at - 1)
+
+    def lose_disks(self) -> None:
+        """n2 has the founders' list, which a restore has outdated. n5 has joined."""
+        _, move_data, _ = guide("rescue", "Add the other members")
+        for name in ("n2", "n5"):
+            machine = self.members[name]
+            machine.run(move_data + "sudo systemctl start grove")
+            wait(lambda: self.desk.succeeds("curl -fsS --cacert $ADMIN/ca.pem --cert $ADMIN/client.pem "
+                                            f"'https://{machine.address}:9180/readyz?vote'"), f"{name} votes again")
+        self.check("lose two disks, one after the other", may_fail=True)
+
+    def move_all_addresses(self) -> None:
+        """The guide gives these steps in words. The clients need the new addresses too, so they end here."""
+        self.clients.machine.destroy()
+        written = acknowledged().keys() - self.clients.lost
+        moved = {machine.address: f"10.0.0.2{name[1:]}" for name, machine in self.members.items()}
+        self.desk.run("grove init move-member " + " ".join(f"{name}={moved[m.address]}" for name, m in self.members.items()))
+        self.desk.run(f"sed -i 's/^GROVE_SERVER=.*/GROVE_SERVER={':2281,'.join(moved.values())}:2281/' grove-cluster/backup/follow.env")
+        for machine in self.members.values():
+            machine.run("sudo systemctl stop 'grove-follow*' grove")
+            machine.move_to(moved[machine.address])
+        _, follow, await_backup = guide("buckets", "Upload every change")
+        for name, machine in self.members.items():
+            machine.run(renamed(self.start, {"n1": name}))
+        self.members["n2"].run(follow)
+        wait(lambda: self.desk.succeeds("[ $(grove member list | grep -c 'voter  *10.0.0.2[0-9]:2888') = 3 ]"), "all addresses are new")
+        assert written <= set(self.desk.run(f"grove ls {LOG}").split()), "acknowledged writes are lost"
+        self.desk.run(f"grove create /moved '{SECRET}'\n{await_backup}")
+        wait(lambda: self.desk.succeeds("grove doctor"), "grove doctor has no warning")
+        rehearsal, = guide("buckets", "Rehearse a restore")
+        wait(lambda: self.desk.succeeds("grove backup restore s3://backups/shop --key-file grove-cluster/backup/backup.key "
+                                        "--path /moved --dry-run"), "the bucket has the new write")
+        self.desk.run(renamed(rehearsal, {"greeting": "moved", "Hello from a service": SECRET}))
+        self.passed("move all addresses")
+
+    def search_the_disks(self) -> None:
+        """Searches all that the members' machines have written, with old data, backups and journals, and the store."""
+        for name, machine in self.members.items():
+            machine.run(f"echo '{SECRET}' | sudo tee /var/lib/planted")
+            found = {file for file in machine.files_with(SECRET) if not file.startswith("home/ops/")}  # the scripts of this check
+            assert found == {"var/lib/planted"}, f"{name} has clear text in {found}"
+        host(f"grep -rlF '{SECRET}' store shared/*.grove && exit 1 || [ $? = 1 ]")
+        self.passed("no disk has a secret")
 
 
 def main() -> None:
     with site():
         production = Production()
         production.rehearse_a_restore()
-        production.replace_a_member()
+        production.replace_a_member("n3", "n4")
         production.rotate_the_ca()
         production.false_alarm()
         production.rescue()
         production.lose_all_members()
+        # The second life: the restored cluster needs the same repairs as a new one.
+        production.schedule_nightly_backups()
+        production.replace_a_member("n4", "n5")
+        production.restore_without_a_bucket()
+        production.lose_disks()
+        production.move_all_addresses()
+        production.search_the_disks()
 
 
 if __name__ == "__main__":
