@@ -11,6 +11,10 @@ import (
 	"github.com/grove-coordination/grove/sdk/usage"
 )
 
+// CertificateMetric is the metric by which a plugin reports the Unix time at which a client's certificate expires. The
+// supervisor does not export it, because its label subject names the client.
+const CertificateMetric = "client_certificate_expiry"
+
 // Reported returns the metrics that each plugin has last reported itself, by the plugin's name. They must not be changed.
 // Reported adds the uses of those who are near their share of the plugin's sessions and feeds.
 func (s *Supervisor) Reported() map[string][]sdk.Metric {
@@ -42,7 +46,7 @@ func (o ownMetrics) Collect(out chan<- prometheus.Metric) {
 		}
 		seen := make(map[string]bool) // hiding secrets can make two label sets equal
 		for _, m := range meter.Metrics() {
-			if usage.IsUse(m) {
+			if usage.IsUse(m) || m.Name == CertificateMetric {
 				continue
 			}
 			labels := prometheus.Labels{"plugin": p.spec.Name}

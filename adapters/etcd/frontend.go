@@ -44,6 +44,8 @@ type Frontend struct {
 	listen   func(ctx context.Context, network, address string) (net.Listener, error)
 	admit    func(net.Conn) error // see AdmitWith
 	admitTLS func(*tls.ClientHelloInfo) error
+	extend   func(address string, port net.Listener) net.Listener // see ExtendPort
+	watch    func(*tls.ClientHelloInfo, *tls.Config)
 
 	mu       sync.Mutex // guards the fields below
 	serving  *server    // nil while it does not listen
@@ -72,6 +74,12 @@ func (f *Frontend) Embed(log *slog.Logger, clients *budget.Budget) { f.log, f.bu
 // Call it before Serve.
 func (f *Frontend) AdmitWith(plain func(net.Conn) error, secure func(*tls.ClientHelloInfo) error) {
 	f.admit, f.admitTLS = plain, secure
+}
+
+// ExtendPort lets listener replace the port that the frontend has opened for an address, and lets handshake change the
+// configuration of each TLS handshake. Both may be nil. Call it before Serve.
+func (f *Frontend) ExtendPort(listener func(address string, port net.Listener) net.Listener, handshake func(*tls.ClientHelloInfo, *tls.Config)) {
+	f.extend, f.watch = listener, handshake
 }
 
 // logger returns the log. A plugin gets its default logger after New.
@@ -168,6 +176,9 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, keys *store.Store, 
 	listener, err := f.listen(ctx, "tcp", *address)
 	if err != nil {
 		return err
+	}
+	if f.extend != nil {
+		listener = f.extend(f.settings.Listen, listener)
 	}
 	defer listener.Close()
 	*address = listener.Addr().String()

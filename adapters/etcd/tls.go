@@ -66,4 +66,10 @@ func (f *Frontend) listedClients() auth.Listed {
 }
 
 // currentTLS returns the configuration for the next handshake of a frontend with TLS.
-func (f *Frontend) currentTLS() *tls.Config { return (*f.tls.Load())() }
+func (f *Frontend) currentTLS(hello *tls.ClientHelloInfo) *tls.Config {
+	config := (*f.tls.Load())()
+	if f.watch != nil {
+		f.watch(hello, config)
+	}
+	return config
+}

@@ -60,7 +60,7 @@ func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker
 		return nil, err
 	}
 	b.server = server
-	detach := func() {}
+	detach, closeSecond := func() {}, f.forwardSecond(server.NATS.Addr())
 	b.close = func() {
 		if b.cluster != nil {
 			b.cluster.HandOver()
@@ -69,6 +69,7 @@ func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker
 		b.serviceConn.Close() // Close accepts a nil connection
 		b.conn.Close()
 		server.Stop()
+		closeSecond()
 		if b.cluster != nil {
 			b.cluster.Close()
 		}

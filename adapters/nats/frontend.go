@@ -47,6 +47,7 @@ type Frontend struct {
 	access     *embedded.Access    // set by Configure; nil with an external server
 	store      *store.Store        // set by Configure; nil unless an embedded server has streams
 	guard      sdk.LoginGuard      // see GuardLogins
+	port       portHooks           // see ExtendPort
 	visibility message.Visibility  // set by Serve
 	log        *slog.Logger        // set by Serve
 	whole      sdk.Host            // has the spaces too, unlike the host that the parts get; set by Serve

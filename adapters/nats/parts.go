@@ -37,6 +37,7 @@ func (s Settings) embeddedConfig() embedded.Config {
 func (f *Frontend) serverConfig() embedded.Config {
 	c := f.settings.embeddedConfig()
 	c.Access, c.Guard, c.Accounts, c.Outages = f.access, f.guard, f.newViews, f.outages
+	c.Handshake = f.port.handshake
 	if f.activator != nil {
 		c.Hold, c.LoggedIn, c.Rest = true, f.activator.arrive, !cluster.HasStandaloneStreams(c.StoreDir)
 	}

@@ -101,7 +101,7 @@ func metricHelp(t *testing.T) map[string]string {
 	help := make(map[string]string)
 	all := metrics.New()
 	all.Observe(nil, nil, zookeeper.AdminServer{})
-	all.ObserveVitals(nil, "", nil)
+	all.ObserveVitals(nil, "", nil, nil)
 	all.ObserveIntegrity(nil)
 	all.ObserveLogins(nil, nil)
 	all.ObserveLogs(nil)

@@ -31,7 +31,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 		Long: "Run a server until it receives SIGINT or SIGTERM. SIGHUP reloads users, certificates, the log level and frontends.\n\n" +
 			"The server reads its settings from these sources. A later one overrides an earlier one:\n" +
 			"  1. the defaults\n" +
-			"  2. the file of --config; without that flag ./koanf.yaml, if it exists\n" +
+			"  2. the file of --config; without that flag ./koanf.yaml, or else $DEFAULT_GROVE_CONFIG, if it exists\n" +
 			"  3. environment variables: GROVE_LISTEN__ZOOKEEPER is listen.zookeeper (those of the other commands are ignored)\n" +
 			"  4. flags: --listen.zookeeper\n\n" +
 			"'grove manual settings' explains the settings.",
@@ -47,7 +47,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			load := func() (config.Config, error) {
 				return config.Load(config.Sources{File: file, Environ: os.Environ(), Flags: flags})
 			}
-			file = cmp.Or(file, config.DefaultFile()) // so that a reload fails if the file is gone, and does not stop all frontends
+			file = cmp.Or(file, config.DefaultFile(), imageFile()) // so that a reload fails if the file is gone, and does not stop all frontends
 			cfg, err := load()
 			if err != nil {
 				return err
@@ -55,7 +55,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			build := version.OfBinary()
 			options := server.Options{
 				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.Time, Reload: load, Hangups: hangups,
-				ReloadSocket: reloadsocket.Path(os.Getpid()), OwnsProcess: out.Stderr == os.Stderr,
+				ReloadSocket: reloadsocket.Path(os.Getpid()), ReadySocket: reloadsocket.ReadyPath(), OwnsProcess: out.Stderr == os.Stderr,
 			}
 			if machineFile != "" {
 				faulty, err := machine.Follow(cmd.Context(), machineFile)
@@ -73,6 +73,16 @@ func serveCommand(out *cli.Output) *cobra.Command {
 	cmd.Flags().Lookup(machine.Flag).Hidden = true
 	cmd.Flags().AddFlagSet(flags)
 	return cmd
+}
+
+// imageFile returns the settings of Grove's container image, or "" outside of it or if a volume hides that file. Earlier
+// releases would refuse a variable that begins with GROVE_.
+func imageFile() string {
+	file := os.Getenv("DEFAULT_GROVE_CONFIG")
+	if _, err := os.Stat(file); errors.Is(err, os.ErrNotExist) {
+		return ""
+	}
+	return file
 }
 
 // brokenPipes takes SIGPIPE, and has no reader. A channel that a test has made on virtual time could not take a signal.

@@ -122,6 +122,18 @@ groups:
         annotations:
           summary: "A certificate in {{ $labels.setting }} of {{ $labels.instance }} ends within 7 days, or has ended"
           action: "Renew the certificate that 'grove doctor' names"
+      - alert: GroveClientCertificateExpires
+        expr: min by (job) (grove_client_certificate_expiry_timestamp_seconds > 0) - time() >= 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A client certificate in use is about to expire"
+          action: "Replace the client certificate that 'grove doctor' names"
+      - alert: GroveClientCertificateExpiresSoon
+        expr: min by (job) (grove_client_certificate_expiry_timestamp_seconds > 0) - time() < 86400
+        labels: {severity: critical}
+        annotations:
+          summary: "A client certificate in use expires within a day, or has expired"
+          action: "Replace the client certificate that 'grove doctor' names"
       - alert: GroveTokenExpires
         expr: min by (job) (grove_token_expiry_timestamp_seconds > 0) - time() >= 86400
         labels: {severity: warning}

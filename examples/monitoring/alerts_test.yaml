@@ -235,6 +235,30 @@ tests:
               action: "Replace the token that 'grove doctor' names"
       - {eval_time: 13m, alertname: GroveTokenExpires}
       - {eval_time: 13m, alertname: GroveTokenExpiresSoon}
+  - name: a client certificate in use at b has 5 days left, then 10 hours, and is replaced
+    interval: 1m
+    input_series:
+      - {series: 'grove_client_certificate_expiry_timestamp_seconds{job="grove", instance="a:9180"}', values: 0x14}
+      - {series: 'grove_client_certificate_expiry_timestamp_seconds{job="grove", instance="b:9180"}', values: 432000x4 36000x4 0x4}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: GroveClientCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove}
+            exp_annotations:
+              summary: "A client certificate in use is about to expire"
+              action: "Replace the client certificate that 'grove doctor' names"
+      - {eval_time: 3m, alertname: GroveClientCertificateExpiresSoon}
+      - {eval_time: 8m, alertname: GroveClientCertificateExpires}
+      - eval_time: 8m
+        alertname: GroveClientCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: critical, job: grove}
+            exp_annotations:
+              summary: "A client certificate in use expires within a day, or has expired"
+              action: "Replace the client certificate that 'grove doctor' names"
+      - {eval_time: 13m, alertname: GroveClientCertificateExpires}
+      - {eval_time: 13m, alertname: GroveClientCertificateExpiresSoon}
   - name: one cluster had a backup in its first hour, which b does not know; another never had one
     interval: 4m
     input_series:

@@ -31,19 +31,20 @@ const userID = 65532
 
 const dataDir = "/var/lib/grove"
 
-// runtimeConfig says how a container engine runs the image.
+// runtimeConfig says how a container engine runs the image. GROVE_DATA__DIR overrides data.dir in the file. The socket
+// for the health check is in /dev/shm, which is writable even if the root file system is not.
 func runtimeConfig(version string) v1.Config {
 	return v1.Config{
 		Entrypoint:   []string{"/usr/bin/grove"},
 		Cmd:          []string{"serve", "--config", "/etc/grove/koanf.yaml"},
 		User:         "65532:65532",
 		WorkingDir:   "/",
-		Env:          []string{"PATH=/usr/bin", "GROVE_DATA__DIR=" + dataDir}, // this overrides data.dir in the file
+		Env:          []string{"PATH=/usr/bin", "GROVE_DATA__DIR=" + dataDir, "DEFAULT_GROVE_CONFIG=/etc/grove/koanf.yaml", "READY_GROVE_SOCKET=/dev/shm/grove-ready"},
 		ExposedPorts: map[string]struct{}{"2181/tcp": {}, "9180/tcp": {}},
 		Volumes:      map[string]struct{}{dataDir: {}},
 		StopSignal:   "SIGTERM",
 		Healthcheck: &v1.HealthConfig{
-			Test:     []string{"CMD", "/usr/bin/grove", "ready"},
+			Test:     []string{"CMD", "/usr/bin/grove", "ready", "--local"},
 			Interval: 10 * time.Second,
 			Timeout:  5 * time.Second,
 			Retries:  3,

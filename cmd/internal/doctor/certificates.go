@@ -88,8 +88,27 @@ func checkMemberCertificates(found *Findings, probes []Probe) {
 			}
 		}
 	}
+	checkClientCertificates(found, probes)
 	if !first.IsZero() {
 		found.okIfNone("certificates", "the next certificate expires on %s", first.Format(time.DateOnly))
+	}
+}
+
+// checkClientCertificates warns once of each expiring client certificate, however many members have seen it in use.
+func checkClientCertificates(found *Findings, probes []Probe) {
+	const help = "give the client a new certificate, and let it reconnect; the warning ends at most 25 hours later"
+	var all []expiry
+	for i := range probes {
+		for _, c := range probes[i].ClientCertificates {
+			name := "a client's certificate"
+			if c.Subject != "" {
+				name = fmt.Sprintf("the client certificate %q", c.Subject)
+			}
+			all = append(all, expiry{name, c.Expires.Sub(probes[i].Time)})
+		}
+	}
+	if more := warnOfExpiries(found, "certificates", help, all); more > 0 {
+		found.warn("certificates", help, "more client certificates in use expire soon: at least %d", more)
 	}
 }
 

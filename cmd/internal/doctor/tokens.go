@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -10,7 +11,7 @@ import (
 
 const (
 	reportedTokens = 1000 // in the vitals of one member
-	namedTokens    = 20   // in the findings
+	namedExpiries  = 20   // in the findings
 )
 
 // Token describes a long-lived token that is in use and expires soon.
@@ -32,27 +33,43 @@ func FirstTokens(all []access.Token) (first []Token) {
 // checkTokens warns once of each expiring token, however many members have seen it in use.
 func checkTokens(found *Findings, probes []Probe) {
 	const help = "give its clients a new token from 'grove token create ACCOUNT', then run 'grove token revoke ID'"
-	var tokens []Token
-	left := map[string]time.Duration{} // by ID
+	var all []expiry
 	for i := range probes {
 		if !probes[i].Serving { // it may have missed a revocation
 			continue
 		}
 		for _, k := range probes[i].Accounts.Expiring {
-			if _, known := left[k.ID]; !known {
-				tokens, left[k.ID] = append(tokens, k), k.Expires.Sub(probes[i].Time)
+			name := "the token " + k.ID + " of " + k.Account
+			if k.Comment != "" {
+				name += fmt.Sprintf(" (%q)", k.Comment)
 			}
+			all = append(all, expiry{name, k.Expires.Sub(probes[i].Time)})
 		}
 	}
-	slices.SortStableFunc(tokens, func(a, b Token) int { return a.Expires.Compare(b.Expires) })
-	for _, k := range tokens[:min(len(tokens), namedTokens)] {
-		name := k.ID + " of " + k.Account
-		if k.Comment != "" {
-			name += fmt.Sprintf(" (%q)", k.Comment)
+	if more := warnOfExpiries(found, "tokens", help, all); more > 0 {
+		found.warn("tokens", "grove token list", "more tokens in use expire soon: %d", more)
+	}
+}
+
+// An expiry is that of a token or a certificate, by the clock of a member that has seen it in use.
+type expiry struct {
+	name string
+	left time.Duration
+}
+
+// warnOfExpiries warns once of each name, the earliest first. It returns the number of names for which it had no room.
+func warnOfExpiries(found *Findings, check, help string, all []expiry) (more int) {
+	slices.SortStableFunc(all, func(a, b expiry) int { return cmp.Compare(a.left, b.left) })
+	known := map[string]bool{}
+	for _, e := range all {
+		switch {
+		case known[e.name] || len(known) >= namedExpiries:
+		case e.left < 0:
+			found.warn(check, help, "%s is in use, and has expired", e.name)
+		default:
+			found.warn(check, help, "%s is in use, and expires in %s", e.name, span(e.left))
 		}
-		found.warn("tokens", help, "the token %s is in use, and expires in %s", name, span(left[k.ID]))
+		known[e.name] = true
 	}
-	if len(tokens) > namedTokens {
-		found.warn("tokens", "grove token list", "more tokens in use expire soon: %d", len(tokens)-namedTokens)
-	}
+	return max(len(known)-namedExpiries, 0)
 }

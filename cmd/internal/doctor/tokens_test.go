@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/access/clientcerts"
 )
 
 func TestExpiringTokensAreNamedOnceToThoseWhoMaySeeThem(t *testing.T) {
@@ -30,4 +32,23 @@ func TestExpiringTokensAreNamedOnceToThoseWhoMaySeeThem(t *testing.T) {
 	both := member(bens, anns)
 	expect([]Probe{both.Redacted()})
 	expect([]Probe{member(), member(anns), both}, "the token b1 of ben is in use, and expires in 5 hours", ofAnn)
+}
+
+func TestExpiringClientCertificatesAreNamedOnceToThoseWhoMaySeeThem(t *testing.T) {
+	now := time.Now()
+	member := Probe{Vitals: Vitals{
+		Time: now, Certificates: []Certificate{{NotAfter: now.AddDate(1, 0, 0)}},
+		ClientCertificates: []clientcerts.Certificate{{Subject: "CN=old", Expires: now.Add(-time.Hour)}, {Subject: "CN=billing", Expires: now.Add(5 * time.Hour)}},
+	}}
+	expect := func(probes []Probe, want ...string) {
+		t.Helper()
+		var found Findings
+		checkMemberCertificates(&found, probes)
+		if !slices.EqualFunc(found, want, func(f Finding, text string) bool { return f.Text == text && f.State == Warning }) {
+			t.Errorf("got %v, want %q", found, want)
+		}
+	}
+	expect([]Probe{member.Redacted()}, "a client's certificate is in use, and has expired")
+	expect([]Probe{member, member},
+		`the client certificate "CN=old" is in use, and has expired`, `the client certificate "CN=billing" is in use, and expires in 5 hours`)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/clientcerts"
 	"github.com/grove-coordination/grove/cmd/internal/access/openid"
 	"github.com/grove-coordination/grove/plugins"
 )
@@ -32,6 +33,8 @@ type Vitals struct {
 
 	Accounts Accounts `json:"accounts,omitzero"`
 	Logins   *Logins  `json:"logins,omitempty"` // nil for release 0.6.0 and before
+
+	ClientCertificates []clientcerts.Certificate `json:"client_certificates,omitempty"` // in use at this member, and about to expire
 
 	Certificates []Certificate `json:"certificates,omitempty"`
 	Exposed      []string      `json:"exposed,omitempty"`      // the keys of the ports that accept strangers from other machines
@@ -140,6 +143,10 @@ func (p Probe) Redacted() Probe {
 	}
 	for i := range p.Certificates {
 		p.Certificates[i].Subject = ""
+	}
+	p.ClientCertificates = slices.Clone(p.ClientCertificates)
+	for i := range p.ClientCertificates {
+		p.ClientCertificates[i].Subject = ""
 	}
 	p.Providers = slices.Clone(p.Providers)
 	for i := range p.Providers {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/clientcerts"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
@@ -46,11 +47,13 @@ func (c *checkup) start(cfg *config.Config, instance string, uses *ledger.Ledger
 	ports := health.Ports{
 		ZooKeeper: opts.ports.zookeeper, ZooKeeperTLS: opts.ports.zookeeperTLS, HTTP: opts.ports.http, HTTPTLS: opts.ports.httpTLS,
 	}
+	clients := func() []clientcerts.Certificate { return opts.credentials.Used.With(opts.pluginMetrics()) }
 	c.reporter.Start(health.Server{
 		Node: opts.node, Version: opts.version, Instance: instance, Exposed: health.Exposed(cfg, ports),
 		Certificates: &c.certificates, Plugins: opts.pluginStates, Reported: opts.pluginMetrics, FileUsage: metrics.FileUsage,
 		EtcdExposed: cfg.Etcd.Exposed() && !cfg.RequireLogin, EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs, Modules: &c.modules,
 		FoundsAlone: len(cfg.Cluster.Join) == 0 && len(founders(cfg)) == 1,
+		Clients:     clients,
 		Providers:   opts.providers.States,
 		Accounts:    func() doctor.Accounts { return examineAccounts(opts.node, opts.credentials, uses) },
 		Encryption:  func() doctor.Encryption { return doctor.ExamineKeyFile(c.keyID, cfg.Keys.File, cfg.DataDir) },
@@ -59,7 +62,7 @@ func (c *checkup) start(cfg *config.Config, instance string, uses *ledger.Ledger
 			return doctor.Load{Starved: state.StarvedShare, Refused: state.Refused, LastRefused: state.LastRefused.UTC()}
 		},
 	})
-	opts.metrics.ObserveVitals(opts.node, opts.version, c.certificates.List)
+	opts.metrics.ObserveVitals(opts.node, opts.version, c.certificates.List, clients)
 	opts.metrics.ObserveIntegrity(opts.node)
 	opts.metrics.ObserveLogs(opts.logs)
 	opts.metrics.ObserveAdmission(opts.ports.admission.State)

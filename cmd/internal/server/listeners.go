@@ -7,13 +7,19 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/server/admission"
+	"github.com/grove-coordination/grove/cmd/internal/system/loopback"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // listeners holds the open ports of a server. Each of them but peer is nil if its port is switched off.
@@ -47,7 +53,7 @@ func listen(ctx context.Context, addresses config.Listen, dataDir string, log *s
 		listener, err := listenAt(ctx, port.address, dataDir, log)
 		switch {
 		case err == nil:
-			*port.into = listener
+			*port.into = loopback.Both(port.address, listener, log)
 		case port.address == config.DefaultHTTP && errors.Is(err, syscall.EADDRINUSE):
 			log.Warn("the console and the HTTP API are off, because their port is in use: set listen.http to another address, or to off",
 				"address", config.DefaultHTTP)
@@ -81,6 +87,50 @@ func listenAt(ctx context.Context, address, dataDir string, log *slog.Logger) (n
 	}
 	log.Warn("a host name does not resolve, so the server listens on its last address", "address", listener.Addr(), "error", cause)
 	return listener, nil
+}
+
+// peerCheckInterval is the time between two looks at the members' addresses while the peer port is on loopback.
+const peerCheckInterval = 5 * time.Second
+
+// warnOfLoopback waits until a member is on another machine, and then logs that it cannot reach a peer port on loopback.
+// members returns the addresses of the members.
+func warnOfLoopback(ctx context.Context, port net.Addr, members func() []string, log *slog.Logger) {
+	isElsewhere := func(address string) bool {
+		host, _, _ := net.SplitHostPort(address)
+		if !parse.BeyondLoopback(address) {
+			return false
+		}
+		found, _ := net.DefaultResolver.LookupIP(ctx, "ip", host) // the next look tries again
+		return len(found) > 0 && !slices.ContainsFunc(found, func(ip net.IP) bool { return ip.IsLoopback() || ip.IsUnspecified() })
+	}
+	for !parse.BeyondLoopback(port.String()) && ctx.Err() == nil {
+		all := members()
+		if i := slices.IndexFunc(all, isElsewhere); i >= 0 {
+			log.Warn("the peer port is on loopback, where members on other machines cannot reach it: set the host of listen.peer to 0.0.0.0, "+
+				"because /etc/hosts may give this machine's name a loopback address", "address", port, "member", all[i])
+			return
+		}
+		sleep.For(ctx, peerCheckInterval)
+	}
+}
+
+// memberAddresses returns the addresses of the members that a server knows or waits for. node may be nil.
+func memberAddresses(ctx context.Context, cfg *config.Config, node *core.Node) []string {
+	var status sdk.Status
+	if node != nil {
+		status, _ = node.Status(ctx) // the core returns its own status without an error
+	}
+	var all []string
+	for _, m := range status.Members {
+		all = append(all, m.Addr)
+	}
+	if status.Serving && len(all) > 0 { // the settings may be out of date
+		return all
+	}
+	for _, m := range cfg.Members {
+		all = append(all, m.Addr)
+	}
+	return append(all, cfg.Cluster.Join...)
 }
 
 // listenError names the key whose port could not be opened.

@@ -2,11 +2,14 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
@@ -68,4 +71,26 @@ func TestListenOnANameThatNoLongerResolves(t *testing.T) {
 		}
 		l.close()
 	})
+}
+
+// Debian gives a machine's own name the address 127.0.1.1. The member says so when it gets a peer on another machine.
+func TestPeerPortOnLoopback(t *testing.T) {
+	for ip, warns := range map[string]bool{"127.0.1.1": true, "::": false, "192.0.2.1": false} {
+		simtest.Run(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			defer cancel()
+			grown := time.Now().Add(10 * time.Minute)
+			members := func() []string {
+				if time.Now().Before(grown) {
+					return []string{"127.0.1.1:2888", "localhost:2889", "0.0.0.0:2890"}
+				}
+				return []string{"127.0.1.1:2888", "192.0.2.2:2888"}
+			}
+			var out bytes.Buffer
+			warnOfLoopback(ctx, &net.TCPAddr{IP: net.ParseIP(ip), Port: 2888}, members, slog.New(slog.NewTextHandler(&out, nil)))
+			if warns != (out.Len() > 0) || warns && !strings.Contains(out.String(), "member=192.0.2.2:2888") {
+				t.Errorf("at %s, the log has %q", ip, &out)
+			}
+		})
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/access/openid"
@@ -43,6 +44,8 @@ type Options struct {
 	Hangups <-chan os.Signal
 	// ReloadSocket is the path of a socket at which "grove reload" asks for a reload; "" for none.
 	ReloadSocket string
+	// ReadySocket is the path of a socket at which "grove ready --local" asks whether the server serves; "" for none.
+	ReadySocket string
 
 	// Frontends are the program's own frontends.
 	Frontends []OwnFrontend
@@ -104,6 +107,14 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	defer ports.close()
 	ports.admission = admission.New(cfg.Cluster.ElectionTimeout)
 	ports.secureAdmin(cfg.TLS, known)
+	var opened atomic.Pointer[core.Node] // a member that joins waits for its peers before the core opens
+	watching, endWatch := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer endWatch()
+	watcher.Go(func() {
+		warnOfLoopback(watching, ports.peer.Addr(), func() []string { return memberAddresses(watching, &cfg, opened.Load()) }, log)
+	})
 
 	memory, pacer := manageProcess(ctx, &cfg, opts.embedded != nil, log)
 	defer pacer.Stop()
@@ -123,6 +134,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		return err
 	}
 	defer backend.close()
+	opened.Store(backend.node)
 	memory.clients, memory.admission = backend.node.ClientBudget(), ports.admission
 
 	specs, err := pluginSpecs(&cfg, backend.relay, keys, memory.watcher.NATSLimit(), memory)
@@ -181,6 +193,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 			}
 			return nil
 		},
+		answerProbes(opts.ReadySocket, backend.node, log),
 		func(ctx context.Context) error { providers.Run(ctx); return nil },
 		func(ctx context.Context) error { ports.admission.Run(ctx); return nil },
 		func(ctx context.Context) error { recovery.Serve(ctx, cfg.DataDir, backend.node, log); return nil },
@@ -211,6 +224,24 @@ func stopAfter(asked context.Context, node *core.Node, builtin *frontends, stop 
 			}
 		}
 		stop(context.Cause(asked))
+		return nil
+	}
+}
+
+// answerProbes returns the task that serves Options.ReadySocket.
+func answerProbes(path string, node *core.Node, log *slog.Logger) task {
+	return func(ctx context.Context) error {
+		socket, err := reloadsocket.Listen(path)
+		if err != nil {
+			log.Warn("'grove ready --local' has to ask the admin port", "error", err)
+		} else if socket != nil {
+			reloadsocket.Serve(ctx, socket, func(ctx context.Context) error {
+				if status, _ := node.Status(ctx); !status.Serving { // the core returns its own status without an error
+					return errors.New(status.Why)
+				}
+				return nil
+			})
+		}
 		return nil
 	}
 }

@@ -42,8 +42,8 @@ var Protocols = []string{"h2", "http/1.1"}
 type Port struct {
 	GRPC func(...grpc.ServerOption) *grpc.Server // returns a new server with further options
 	HTTP http.Handler
-	TLS  func() *tls.Config           // returns the configuration for the next handshake; nil for no TLS
-	Bad  func(from net.Addr, _ error) // is told of each TLS handshake that fails
+	TLS  func(*tls.ClientHelloInfo) *tls.Config // returns the configuration for the next handshake; nil for no TLS
+	Bad  func(from net.Addr, _ error)           // is told of each TLS handshake that fails
 	Log  *slog.Logger
 
 	Subject func(raw []byte) string // names the subject of a client's certificate; nil ignores it
@@ -138,7 +138,7 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC *rpcServers, f
 					return nil, err
 				}
 			}
-			return p.TLS(), nil
+			return p.TLS(hello), nil
 		}})
 		if err := secure.Handshake(); err != nil {
 			p.Bad(raw.RemoteAddr(), err)

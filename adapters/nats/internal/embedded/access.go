@@ -157,16 +157,20 @@ func placeholder() *server.User {
 }
 
 // applyAccess makes nats-server demand a login, and ask s about each TLS handshake. Start adds the authenticator.
-func (s *Server) applyAccess(o *server.Options) {
+func (s *Server) applyAccess(o *server.Options, handshake func(*tls.ClientHelloInfo, *tls.Config)) {
 	o.Users, o.AlwaysEnableNonce = []*server.User{placeholder()}, true
 	if s.greeting.anonymous { // nats-server then announces that clients need no login, and lets them omit CONNECT
 		o.NoAuthUser = o.Users[0].Username
 	}
 	if s.greeting.tls {
 		o.TLS, o.TLSVerify = true, s.greeting.certificates
-		o.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			if config := s.access.current().tls; config != nil {
-				return config(), nil
+		o.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			if source := s.access.current().tls; source != nil {
+				config := source()
+				if handshake != nil {
+					handshake(hello, config)
+				}
+				return config, nil
 			}
 			return nil, nil // the handshake fails for lack of a certificate
 		}}

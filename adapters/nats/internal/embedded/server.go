@@ -3,6 +3,7 @@ package embedded
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -71,6 +72,8 @@ type Config struct {
 	Access *Access        // what was read from the users and the TLS files; if it is nil, Start reads them
 	Guard  sdk.LoginGuard // logs, counts and slows down failed logins; may be nil
 
+	Handshake func(*tls.ClientHelloInfo, *tls.Config) // may change the configuration of each TLS handshake; may be nil
+
 	Outages *sdk.OutageSignal // says when the server must send its clients away; may be nil
 
 	StreamIDs []int64 // that the server knows from its start, besides those in StoreDir
@@ -137,7 +140,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 			return nil, err
 		}
 	}
-	s.applyAccess(options)
+	s.applyAccess(options, c.Handshake)
 	if adjust != nil {
 		if err := adjust(options); err != nil {
 			return nil, err

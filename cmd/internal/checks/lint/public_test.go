@@ -66,6 +66,7 @@ func importable(path, name string) bool {
 // addedNames has the reason for each name that a package for Grove's own use has exported since release 0.7.0. A key has the
 // form "core/tree.Tree.Get". The reason says why the name cannot be unexported or in an internal package.
 var addedNames = map[string]string{
+	"adapters/nats.Frontend.ExtendPort":              "cmd has the second loopback address and the record of certificates",
 	"core/admit.Config.Used":                         "validator test warns of a case that needs much of its fuel",
 	"core/admit.Config.NoteUse":                      "the method of Config.Used",
 	"core/feed.Window.ZxidAt":                        "the change log, in another package, finds a time in the window",

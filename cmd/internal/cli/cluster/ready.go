@@ -4,16 +4,19 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
 )
 
 func readyCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
+	var local bool
+	cmd := &cobra.Command{
 		Use:   "ready",
 		Short: "Check whether a member serves clients, for readiness probes",
 		Long: `Prints what the server's admin port says at /readyz: ok, and a line for each member that is absent or behind.
@@ -28,10 +31,15 @@ The command also warns of a frontend that has never started, which keeps a pod o
 			ctx, cancel := context.WithTimeout(cmd.Context(), env.Conn.Timeout)
 			defer cancel()
 			var reply, warning string
-			err := env.Admin.Await(ctx, func(address string) (err error) {
-				reply, warning, err = fetchReadiness(ctx, env.Admin, address)
-				return err
-			})
+			var err error
+			if conn := dialLocal(local); conn == nil {
+				err = env.Admin.Await(ctx, func(address string) (err error) {
+					reply, warning, err = fetchReadiness(ctx, env.Admin, address)
+					return err
+				})
+			} else if reply, err = "ok", reloadsocket.Answer(ctx, conn); err != nil {
+				err = fmt.Errorf("%w: %w", cli.ErrStarting, err)
+			}
 			if err != nil {
 				return cli.Fail(err)
 			}
@@ -45,6 +53,17 @@ The command also warns of a frontend that has never started, which keeps a pod o
 			return cli.Fail(err)
 		},
 	}
+	cmd.Flags().BoolVar(&local, "local", false, "in Grove's image: ask the container's server once, without a login")
+	return cmd
+}
+
+// dialLocal connects to the server in this container. It returns nil if that is not wanted, or if no server runs here.
+func dialLocal(wanted bool) net.Conn {
+	if !wanted {
+		return nil
+	}
+	conn, _ := net.Dial("unix", reloadsocket.ReadyPath()) // the admin port tells why
+	return conn
 }
 
 // fetchReadiness returns the text of /readyz if the server serves clients, and otherwise an error with the reason.

@@ -5,12 +5,17 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/access/clientcerts"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // Store holds the set that is in force. One goroutine at a time may call Replace; the other methods may be called at any
 // time, and do not wait.
-type Store struct{ current atomic.Pointer[Set] }
+type Store struct {
+	Used clientcerts.Record // the certificates at the ports of ClientTLS
+
+	current atomic.Pointer[Set]
+}
 
 // NewStore returns a store in which first is in force.
 func NewStore(first *Set) *Store {

@@ -15,9 +15,10 @@ import (
 // ClientTLS returns the configuration for a TLS port for clients, which follows the reloads. clientAuth is none, want or
 // need; protocols are those that the port offers by ALPN.
 func (s *Store) ClientTLS(clientAuth string, protocols ...string) *tls.Config {
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		conf := s.Current().clients.current()
 		conf.NextProtos = protocols
+		s.Used.Watch(hello, conf)
 		switch clientAuth {
 		case "want":
 			conf.ClientAuth = tls.VerifyClientCertIfGiven

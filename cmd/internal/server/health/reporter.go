@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/clientcerts"
 	"github.com/grove-coordination/grove/cmd/internal/access/openid"
 	"github.com/grove-coordination/grove/cmd/internal/access/own"
 	"github.com/grove-coordination/grove/cmd/internal/config"
@@ -32,13 +33,14 @@ type Server struct {
 	Certificates *Certificates
 	Modules      *DamagedModules
 	Plugins      func() []plugins.State
-	Reported     func() map[string][]sdk.Metric // the plugins' own metrics; nil: none
-	FileUsage    func() float64                 // returns the open files as a fraction of the limit
-	Logs         func() doctor.Logs             // nil: they have no problems
-	Accounts     func() doctor.Accounts         // nil: none
-	Encryption   func() doctor.Encryption       // nil: none
-	Providers    func() []openid.State          // nil: none
-	Load         func() doctor.Load             // nil: none
+	Reported     func() map[string][]sdk.Metric   // the plugins' own metrics; nil: none
+	FileUsage    func() float64                   // returns the open files as a fraction of the limit
+	Logs         func() doctor.Logs               // nil: they have no problems
+	Accounts     func() doctor.Accounts           // nil: none
+	Encryption   func() doctor.Encryption         // nil: none
+	Providers    func() []openid.State            // nil: none
+	Load         func() doctor.Load               // nil: none
+	Clients      func() []clientcerts.Certificate // nil: none
 
 	started time.Time // set by Reporter.Start
 }
@@ -88,6 +90,9 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	})
 	if s.Encryption != nil {
 		v.Encryption = s.Encryption()
+	}
+	if s.Clients != nil {
+		v.ClientCertificates = s.Clients()
 	}
 	if s.Providers != nil {
 		v.Providers = s.Providers()

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/clientcerts"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/core"
 )
@@ -14,6 +15,8 @@ var (
 	buildMetric       = prometheus.NewDesc("grove_build_info", "Always 1; the label has the release of this server.", []string{"version"}, nil)
 	certificateMetric = prometheus.NewDesc("grove_certificate_expiry_timestamp_seconds",
 		"Unix time at which the next certificate of a setting ends.", []string{"setting"}, nil)
+	clientMetric = prometheus.NewDesc("grove_client_certificate_expiry_timestamp_seconds",
+		"Unix time at which the next client certificate in use at this member expires; 0: none expires soon.", nil, nil)
 	diskFreeMetric = prometheus.NewDesc("grove_disk_free_bytes", "Free space on the disk of the data folder.", nil, nil)
 	diskMinMetric  = prometheus.NewDesc("grove_disk_min_free_bytes", "Free space below which this server pauses, or the cluster accepts only deletes.", nil, nil)
 	backupMetric   = prometheus.NewDesc("grove_last_backup_timestamp_seconds",
@@ -29,17 +32,18 @@ type vitalsCollector struct {
 	node         *core.Node
 	version      string
 	certificates func() []doctor.Certificate
+	clients      func() []clientcerts.Certificate
 }
 
 // ObserveVitals registers the metrics of the version, the certificates, the tokens, the disk and the last backup. It must
 // be called only once.
-func (m *Metrics) ObserveVitals(node *core.Node, version string, certificates func() []doctor.Certificate) {
-	m.Registry.MustRegister(vitalsCollector{node, version, certificates})
+func (m *Metrics) ObserveVitals(node *core.Node, version string, certificates func() []doctor.Certificate, clients func() []clientcerts.Certificate) {
+	m.Registry.MustRegister(vitalsCollector{node, version, certificates, clients})
 }
 
 // Describe implements prometheus.Collector.
 func (vitalsCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{buildMetric, certificateMetric, diskFreeMetric, diskMinMetric, backupMetric, followMetric, tokenMetric} {
+	for _, desc := range []*prometheus.Desc{buildMetric, certificateMetric, clientMetric, diskFreeMetric, diskMinMetric, backupMetric, followMetric, tokenMetric} {
 		out <- desc
 	}
 }
@@ -65,6 +69,11 @@ func (c vitalsCollector) Collect(out chan<- prometheus.Metric) {
 		expiry = tokens[0].Expires / 1000
 	}
 	set(tokenMetric, float64(expiry))
+	expiry = 0
+	if clients := c.clients(); len(clients) > 0 {
+		expiry = clients[0].Expires.Unix()
+	}
+	set(clientMetric, float64(expiry))
 }
 
 // FileUsage returns the open files of the process as a fraction of their limit, or 0 if the system does not tell.

@@ -30,6 +30,10 @@ func Path(pid int) string {
 	return filepath.Join(dirs[0], fmt.Sprintf("reload-%d.sock", pid))
 }
 
+// ReadyPath returns the socket for the health check of a container, or "" outside of Grove's image. Earlier releases would
+// refuse a variable that begins with GROVE_.
+func ReadyPath() string { return os.Getenv("READY_GROVE_SOCKET") }
+
 // Listen creates the socket. It returns nil for the path "".
 func Listen(path string) (net.Listener, error) {
 	if path == "" {
@@ -75,11 +79,16 @@ func Ask(ctx context.Context, path string) error {
 	if err != nil {
 		return fmt.Errorf("the server cannot be asked to reload; restart it: %w", err)
 	}
+	return Answer(ctx, conn)
+}
+
+// Answer reads the server's answer from a connection to a socket, and closes the connection. It returns nil for "ok".
+func Answer(ctx context.Context, conn net.Conn) error {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	answer, err := bufio.NewReader(conn).ReadString('\n')
 	if err != nil {
-		return fmt.Errorf("the server has not told the outcome of the reload; read its log: %w", err)
+		return fmt.Errorf("the server has not answered; read its log: %w", err)
 	}
 	if answer = strings.TrimSpace(answer); answer != done {
 		return errors.New(answer)
