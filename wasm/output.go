@@ -41,6 +41,23 @@ func (o *output) flush() {
 	}
 }
 
+// printedKey is the key of the list that [KeepPrinted] puts into a context.
+type printedKey struct{}
+
+// KeepPrinted returns a context whose calls, one at a time, append to list the lines that the module prints. The limit on
+// lines per second does not apply. A call that fails appends nothing, because its trace has the lines.
+func KeepPrinted(ctx context.Context, list *[]string) context.Context {
+	return context.WithValue(ctx, printedKey{}, list)
+}
+
+// handOver appends the lines of the last call to the list of ctx, if ctx has a list.
+func (o *output) handOver(ctx context.Context) {
+	o.flush()
+	if list, ok := ctx.Value(printedKey{}).(*[]string); ok {
+		*list = append(*list, o.call.lines()...)
+	}
+}
+
 // lines logs what the instances of a module print, only so many lines a second.
 type lines struct {
 	logger *slog.Logger

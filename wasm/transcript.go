@@ -14,7 +14,7 @@ const (
 	headlineLogs = 3 // lines that the error of a failed start has
 )
 
-// transcript keeps what a module prints in one call, in case the call fails. Go's runtime and the kits print a panic as a
+// transcript keeps what a module prints in one call, for a trace or a test. Go's runtime and the kits print a panic as a
 // line with its message, and then indented lines with places in the source.
 type transcript struct {
 	logged []byte // whole lines

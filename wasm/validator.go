@@ -112,6 +112,7 @@ func (v *Validator) Measure(ctx context.Context, write sdk.Write) (fuel uint64, 
 		v.give(in, true)
 		return fuel, fault
 	}
+	in.output.handOver(ctx)
 	v.give(in, false)
 	if rejection != nil {
 		return fuel, rejection

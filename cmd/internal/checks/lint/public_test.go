@@ -75,6 +75,7 @@ var addedNames = map[string]string{
 	"core/replica/peer.Transport.LastHeartbeat":      "the watchdog in package replica tells a silent leader from an unreachable leader",
 	"core/replica/simnet.Network.PauseWithin":        "the simulation is in another package",
 	"core/replica/simnet.Network.SetDistance":        "the simulation is in another package",
+	"wasm.KeepPrinted":                               "validator test shows what a module has printed",
 	"wasm.Validator.NeedsSettings":                   "package admit refuses a rule without settings",
 }
 

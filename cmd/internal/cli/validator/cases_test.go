@@ -1,12 +1,14 @@
 package validator
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
+	"github.com/grove-coordination/grove/wasm/wasmtest"
 )
 
 // TestCasesAsPeopleSaveThem reads a file with a byte-order mark, Windows line endings and empty YAML documents.
@@ -49,5 +51,30 @@ func TestBadCases(t *testing.T) {
 		if _, err := readCases(file); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
+	}
+}
+
+// The module prints a line in each call. Before the failing cases it has printed more than a log takes in a second.
+func TestAFailingCaseShowsWhatTheModulePrinted(t *testing.T) {
+	const memoryInit, call = "\xfc\x08\x00\x00", "\x10\x00"
+	at, size := wasmtest.I32(8), wasmtest.I32(5)
+	m := wasmtest.Guest(wasmtest.Code(at, wasmtest.I32(0), size, []byte(memoryInit), at, size, []byte(call), wasmtest.I64(0)))
+	m.Imports, m.Elements = []wasmtest.Import{{Module: "grove", Name: "log", Sig: "ii:"}}, nil
+	m.Segments = [][]byte{[]byte("hello")}
+	cases := "cases:\n" + strings.Repeat("- {create: /a, expect: admit}\n", 100) +
+		"- {create: /a, expect: deny}\n- {create: /other, expect: deny}\n- {create: /a, data: x, stored: z, expect: admit}\n"
+	workIn(t, map[string]string{
+		"rules/a.wasm": string(m.Encode()), "rules/a.rule.yaml": "{paths: [/a], module: a.wasm}", "rules/a.cases.yaml": cases,
+		"cases.yaml": "rule: {paths: [/a]}\n" + cases,
+	})
+	const want = "case 101: got admit, expected deny\n    hello\ncase 102: got admit, expected deny\n" +
+		"case 103: stored `x`, expected `z`\n    hello\n"
+	var stderr bytes.Buffer
+	if out, err := clitest.Run(t.Context(), Commands, &stderr, "validator", "test", "rules/a.wasm", "cases.yaml"); err == nil || out != want {
+		t.Errorf("a file: %v\n%s", err, out)
+	}
+	_, err := clitest.Run(t.Context(), Commands, &stderr, "validator", "test", "-f", "rules")
+	if got := strings.ReplaceAll(stderr.String(), filepath.Join("rules", "a.cases.yaml")+": ", ""); err == nil || got != want {
+		t.Errorf("a directory: %v\n%s", err, got)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/wasm"
 )
 
 func testCommand(out *cli.Output) *cobra.Command {
@@ -146,17 +147,18 @@ func compareCases(ctx context.Context, out *cli.Output, h *harness, list *caseFi
 	return nil
 }
 
-// compare judges every case, and returns a line for each whose verdict is not the expected one.
+// compare judges every case. For each unexpected verdict it returns a line, followed by what the module has printed.
 func (h *harness) compare(ctx context.Context, list *caseFile) (lines []string, err error) {
 	for i := range list.Cases {
 		w := &list.Cases[i]
 		h.own = newLayer(w.Tree)
-		got, err := h.mismatch(ctx, i, w)
+		var printed []string
+		got, err := h.mismatch(wasm.KeepPrinted(ctx, &printed), i, w)
 		if err != nil {
 			return nil, err
 		}
 		if got != "" {
-			lines = append(lines, caseTitle(i, w)+": "+got)
+			lines = append(lines, caseTitle(i, w)+": "+got+indented(strings.Join(printed, "\n"), "    "))
 		}
 	}
 	return lines, nil
