@@ -1,6 +1,7 @@
 package modulefile
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -28,22 +29,34 @@ func IsEngine(dir, name string) bool {
 	return err != nil || info.IsDir()
 }
 
-// FindEngine returns the file of a script engine. If none is installed, the error has the commands that build it.
+// FindEngine returns the file of a script engine. If none is installed, the error names the directories that it ignores,
+// and has the commands that build the engine.
 func FindEngine(name string) (string, error) {
 	program, _ := os.Executable() // without it, the other directories remain
 	return findEngine(name, program)
 }
 
 func findEngine(name, program string) (string, error) {
-	var dirs []string
+	var dirs, ignored []string
+	ignore := func(dir, reason string) {
+		if _, err := os.Stat(filepath.Join(dir, name+".wasm")); err == nil {
+			ignored = append(ignored, fmt.Sprintf("%s, because %s", dir, reason))
+		}
+	}
+	addBelow := func(parent, path string) {
+		if dir := filepath.Join(parent, path); isPublic(parent) {
+			ignore(dir, "every user can write to "+parent)
+		} else {
+			dirs = append(dirs, dir)
+		}
+	}
 	if target, err := filepath.EvalSymlinks(program); err == nil && program != "" {
 		bin := filepath.Dir(target)
-		if !isPublic(bin) {
-			dirs = append(dirs, filepath.Join(bin, "validators"))
-		}
-		if prefix := filepath.Dir(bin); !isPublic(prefix) {
-			dirs = append(dirs, filepath.Join(prefix, "share", "grove", "validators"))
-		}
+		addBelow(bin, "validators")
+		addBelow(filepath.Dir(bin), "share/grove/validators")
+	}
+	if data := os.Getenv("XDG_DATA_HOME"); data != "" && !filepath.IsAbs(data) {
+		ignore(filepath.Join(data, "grove", "validators"), "XDG_DATA_HOME is not an absolute path")
 	}
 	own := userDirectory()
 	for _, dir := range []string{own, systemDirectory} {
@@ -53,12 +66,19 @@ func findEngine(name, program string) (string, error) {
 	}
 	for _, dir := range dirs {
 		file := filepath.Join(dir, name+".wasm")
-		if _, err := os.Stat(file); err == nil {
+		_, err := os.Stat(file)
+		if err == nil {
 			return file, nil
 		}
+		if !errors.Is(err, os.ErrNotExist) {
+			ignored = append(ignored, fmt.Sprintf("%s, because it cannot read that directory: %v", dir, errors.Unwrap(err)))
+		}
 	}
-	return "", fmt.Errorf("the script engine is not installed: %s.wasm is in none of %s\nTo build it, install %s, and run:\n%s",
-		name, strings.Join(dirs, ", "), engineNeeds[name], buildCommands(name, sourceVersion(), own))
+	cause := fmt.Sprintf("the script engine is not installed: %s.wasm is in none of %s", name, strings.Join(dirs, ", "))
+	for _, dir := range ignored {
+		cause += "; Grove ignores " + dir
+	}
+	return "", fmt.Errorf("%s\nTo build it, install %s, and run:\n%s", cause, engineNeeds[name], buildCommands(name, sourceVersion(), own))
 }
 
 // isPublic reports whether every user can put an engine below a directory, as in /tmp. Windows has no such mode.

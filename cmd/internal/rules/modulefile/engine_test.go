@@ -57,3 +57,35 @@ func TestTheNearestEngineIsFound(t *testing.T) {
 		t.Errorf("beside public directories: got %q, %v", got, err)
 	}
 }
+
+// A user unpacks the archive into a directory such as /tmp, and then tries other places for the engine.
+func TestTheErrorNamesAnIgnoredDirectory(t *testing.T) {
+	root, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(root)
+	t.Setenv("HOME", root+"/home")
+	t.Setenv("XDG_DATA_HOME", "data")
+	defer func(was string) { systemDirectory = was }(systemDirectory)
+	systemDirectory = root + "/system"
+	program := touch(t, root+"/opt/bin/grove")
+	if err := errors.Join(os.Chmod(root+"/opt", 0o777), os.Chmod(root+"/opt/bin", 0o777)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := findEngine("rego", program); err == nil || strings.Contains(err.Error(), "ignores") {
+		t.Errorf("without an engine: %v", err)
+	}
+	for _, step := range []struct{ file, want string }{
+		{"opt/bin/validators/rego.wasm", "ROOT/opt/bin/validators, because every user can write to ROOT/opt/bin"},
+		{"opt/share/grove/validators/rego.wasm", "ROOT/opt/share/grove/validators, because every user can write to ROOT/opt"},
+		{"data/grove/validators/rego.wasm", "data/grove/validators, because XDG_DATA_HOME is not an absolute path"},
+		{"system", "ROOT/system, because it cannot read that directory: not a directory"},
+	} {
+		touch(t, step.file)
+		want := "; Grove ignores " + strings.ReplaceAll(step.want, "ROOT", root) + "\n"
+		if _, err := findEngine("rego", program); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("with %s: %v", step.file, err)
+		}
+	}
+}
