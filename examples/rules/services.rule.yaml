@@ -2,10 +2,9 @@ paths: [/services/*/*]
 format: json
 schema: services.schema.yaml
 defaults: true
-params: /limits/{2}
 checks:
-  - cel: new.replicas <= params.replicas
-    message: the team may run {{ params.replicas }} replicas
+  - cel: new.replicas <= after.data('/limits/' + path.split('/')[2]).replicas
+    message: the team may run {{ after.data('/limits/' + path.split('/')[2]).replicas }} replicas
   - cel: "!new.image.endsWith(':latest')"
     message: pin the version of {{ new.image }}
     warn: true

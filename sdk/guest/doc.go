@@ -23,7 +23,8 @@
 //
 // If the rule reads "old", each operation has the node that it changes. If the rule reads "tree", the write also has the
 // whole tree. Otherwise these fields are nil, and a validator that needs them should refuse the write and say so. If
-// something that the validator read has changed when the write is applied, the write is judged again.
+// something that the validator read has changed when the write is applied, the write is judged again. A rule across
+// nodes checks [After], the tree as the whole transaction would leave it.
 //
 // Settings are bytes. [Lines], [Int] and [Bool] read settings that are lines of a key and a value.
 //

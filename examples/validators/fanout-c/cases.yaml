@@ -1,5 +1,6 @@
 rule:
   paths: ["/jobs/**"]
+  kinds: [create]
   reads: tree
   settings: most 3
 tree:

@@ -16,15 +16,6 @@ static bool creates(const grove_op *op) {
 	       op->kind == GROVE_CREATE_TTL;
 }
 
-/* change is by how many children a write leaves a node with more, or fewer, than there are. */
-static int64_t change(const grove_write *write, grove_bytes parent) {
-	int64_t sum = 0;
-	for (uint32_t i = 0; i < write->op_count; i++)
-		if (grove_equal(grove_parent(write->ops[i].path), parent))
-			sum += creates(&write->ops[i]) ? 1 : write->ops[i].kind == GROVE_DELETE ? -1 : 0;
-	return sum;
-}
-
 /* seen says that an earlier operation makes a node below the same parent, so that it has been looked at. */
 static bool seen(const grove_write *write, uint32_t op, grove_bytes parent) {
 	for (uint32_t i = 0; i < op; i++)
@@ -51,7 +42,7 @@ grove_verdict grove_judge(const grove_write *write) {
 		grove_bytes parent = grove_parent(write->ops[i].path);
 		if (!creates(&write->ops[i]) || seen(write, i, parent))
 			continue;
-		int64_t count = (int64_t)grove_children(parent).count + change(write, parent);
+		int64_t count = grove_children_after(parent).count;
 		if (count > most)
 			return refuse(i, parent, count);
 	}

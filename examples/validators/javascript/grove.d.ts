@@ -50,15 +50,15 @@ declare namespace grove {
     ops: readonly Op[];
   }
 
-  /** Returns a node as it is before the write, or null if it does not exist. Needs --reads tree. */
-  function get(path: string): Node | null;
-  /** Returns the names of a node's children before the write, or null if the node does not exist. Needs --reads tree. */
-  function children(path: string): string[] | null;
-  /** Like get, in the tree as the whole write would leave it. */
+  /** Returns a node as the whole transaction would leave it, or null if it would not exist. Needs --reads tree. */
   function getAfter(path: string): Node | null;
-  /** Like children, in the tree as the whole write would leave it. */
+  /** Returns the names of a node's children after the whole transaction, or null without the node. Needs --reads tree. */
   function childrenAfter(path: string): string[] | null;
-  /** Returns the node that the rule names with --params, or null. */
+  /** Like getAfter, but before the transaction. A rule across nodes needs getAfter. */
+  function get(path: string): Node | null;
+  /** Like childrenAfter, but before the transaction. */
+  function children(path: string): string[] | null;
+  /** Returns the node that the rule names with --params as it is before the transaction, or null. */
   function params(): Node | null;
   /** Sends the client a warning if the write succeeds. */
   function warn(text: string): void;

@@ -65,5 +65,5 @@ func TestExampleFolder(t *testing.T) {
 
 	clitest.WriteFile(t, folder, "remote.rule.yaml", "paths: [/remote]\ncel: new > 0")
 	clitest.WriteFile(t, folder, "services.schema.yaml", "properties: {image: {type: string}, replicas: {type: integer, default: 2}}")
-	run("error: 1 of 8", "validator", "test", "-f", folder)
+	run("error: 1 of 10", "validator", "test", "-f", folder)
 }

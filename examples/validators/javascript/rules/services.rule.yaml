@@ -1,5 +1,5 @@
-paths: [/services/*]
-kinds: [create, set]
+paths: [/services/*, /databases/*]
+kinds: [create, set, delete]
 reads: tree
 module: javascript
 settings: services.js

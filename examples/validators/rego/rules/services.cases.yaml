@@ -10,6 +10,7 @@ cases:
 - {set: /shop/services/web, data: {replicas: 4, pool: small}, expect: deny, reason: too small}
 - {set: /shop/services/web, data: {pool: big}, expect: deny, reason: 'choose a pool from ["small"]'}
 - {multi: [{create: /shop/pools/big}, {set: /shop/services/web, data: {pool: big}}], expect: admit}
+- {multi: [{set: /shop/services/web, data: {pool: small}}, {delete: /shop/pools/small}], expect: deny, reason: choose a pool}
 - {delete: /shop/services/web, expect: deny, reason: only the deployer may delete /shop/services/web}
 - {delete: /shop/services/web, as: ["ip:10.0.0.1"], expect: admit}
 - {name: a repair, tree: {/shop/services/bad: "{"}, set: /shop/services/bad, data: {replicas: 1}, expect: admit}
