@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
@@ -199,6 +201,9 @@ func (s *standby) standBy(ctx context.Context, server Server, before offline.Upl
 	if s.isForeign() {
 		return s.refusal()
 	}
+	if !s.isCovered {
+		s.compareKeys()
+	}
 	s.isCovered = true
 	s.tell("another 'grove backup follow' of this cluster writes %s: waiting until it stops", s.Dir)
 	var written, unsaved time.Time // when the server showed the last write, and the first write since the last upload
@@ -230,6 +235,32 @@ func (s *standby) standBy(ctx context.Context, server Server, before offline.Upl
 		}
 	}
 	return ctx.Err()
+}
+
+// compareKeys warns if this follower encrypts differently from the writer of the newest base. It ignores a base that it
+// cannot read, because the takeover checks that base again.
+func (s *standby) compareKeys() {
+	bases, _, err := offline.Series(s.Store, s.Dir)
+	if err != nil || len(bases) == 0 {
+		return
+	}
+	head, err := offline.ReadHead(s.Store, offline.BaseName(s.Dir, slices.Max(bases)))
+	switch {
+	case err != nil || head.Encrypted == s.Keys.Name():
+	case !s.Keys.Decided():
+		s.Note("warning: this command cannot take over: %v", backupkey.Refusal(s.Dir))
+	default:
+		s.Note("warning: the running 'grove backup follow' writes %s, and after a takeover this command would write %s",
+			describeEncryption(head.Encrypted), describeEncryption(s.Keys.Name()))
+	}
+}
+
+// describeEncryption describes the result of backupkey.Keys.Name.
+func describeEncryption(name string) string {
+	if name == "" {
+		return "clear text"
+	}
+	return "backups for " + name
 }
 
 // refusal returns the error for a prefix that a running follower of another cluster writes.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
@@ -311,5 +312,30 @@ func TestCommandsThatTakeOverTogetherBothKeepRunning(t *testing.T) {
 		}
 		both[0].end()
 		both[1].end()
+	})
+}
+
+func TestSecondCommandWarnsOfAnotherKeyWhileItWaits(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		key, _ := newIdentity(t)
+		other, _ := newIdentity(t)
+		s := openSource(t, core.Config{Dir: t.TempDir()})
+		_, store := newBucket()
+		cfg := Following{Store: store, Dir: prefix, MaxSize: 1 << 30, Pause: time.Second, Keys: key}
+		first := follow(t, s, cfg)
+		first.awaitNote("is complete", 1)
+		for warning, keys := range map[string]backupkey.Keys{
+			"": key, "would write backups for " + other.Name(): other, "would write clear text": {ClearText: true}, "cannot take over": {},
+		} {
+			cfg.Keys = keys
+			second := follow(t, s, cfg)
+			second.awaitNote(waits, 1)
+			time.Sleep(2 * time.Minute)
+			if second.noted("warning") != min(len(warning), 1) || second.noted(warning) == 0 {
+				t.Errorf("want the warning %q: %q", warning, second.notes)
+			}
+			second.end()
+		}
+		first.end()
 	})
 }
