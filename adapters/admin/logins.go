@@ -4,22 +4,27 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-var errNotSuper = errors.New("the user is not in auth.super, or the password is wrong")
+var (
+	errNotSuper   = errors.New("the user is not in auth.super, or the password is wrong")
+	errNotChecked = fmt.Errorf("%w: it is starting or has no leader, and cannot check the login yet", sdk.ErrNotServing)
+)
 
 // guardLogins passes the login of each request that has one through Config.Account or Config.Logins,
 // before pages answers it.
-func (s *Server) guardLogins(pages http.Handler) http.Handler {
+func (s *Server) guardLogins(host sdk.Host, pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		login := s.logIn(r)
+		login := s.logIn(host, r)
 		err := login.err
 		if errors.Is(err, sdk.ErrNoAccount) {
 			err = s.admit(r)
@@ -31,7 +36,9 @@ func (s *Server) guardLogins(pages http.Handler) http.Handler {
 			http.Error(w, err.Error(), http.StatusTooManyRequests)
 			return
 		}
-		if s.lacksCertificate(r) && len(s.proved(r)) == 0 {
+		// A liveness probe must not kill a member that cannot check its login yet. The page shows no data.
+		isLiveness := r.URL.Path == "/healthz" && errors.Is(err, sdk.ErrNotServing)
+		if s.lacksCertificate(r) && len(s.proved(r)) == 0 && !isLiveness {
 			askForLogin(w, r, "the admin port needs a client certificate, or the right password or token")
 			return
 		}
@@ -54,7 +61,7 @@ type accountLogin struct {
 type accountKey struct{}
 
 // logIn checks the password or the token of a request. The error is sdk.ErrNoAccount if the request names no account.
-func (s *Server) logIn(r *http.Request) (login accountLogin) {
+func (s *Server) logIn(host sdk.Host, r *http.Request) (login accountLogin) {
 	user, secret, _ := r.BasicAuth()
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	bearer := strings.EqualFold(scheme, "Bearer")
@@ -67,10 +74,27 @@ func (s *Server) logIn(r *http.Request) (login accountLogin) {
 		return accountLogin{err: sdk.ErrNoAccount}
 	}
 	address, _, _ := net.SplitHostPort(r.RemoteAddr) // "" if it is not known
-	login.who, login.err = s.cfg.Account(r.Context(), sdk.Credentials{
+	ctx := r.Context()
+	if status, err := host.Status(ctx); err == nil && !status.Serving {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, loginTimeout(r))
+		defer cancel()
+	}
+	login.who, login.err = s.cfg.Account(ctx, sdk.Credentials{
 		User: user, Secret: secret, Frontend: s.Name(), Address: address, AccountsOnly: true,
 	})
+	if errors.Is(login.err, context.DeadlineExceeded) && ctx.Err() != nil {
+		login.err = errNotChecked
+	}
 	return login
+}
+
+// loginTimeout limits a login at a member that does not serve. The login could otherwise wait for the replay of a long log.
+func loginTimeout(r *http.Request) time.Duration {
+	if r.URL.Path == "/healthz" || r.URL.Path == "/readyz" {
+		return 500 * time.Millisecond // a probe often has a limit of one second
+	}
+	return sdk.OutageDelay
 }
 
 func usesLogin(r *http.Request) bool {

@@ -61,7 +61,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 		return fmt.Errorf("admin: %w", err)
 	}
 	server := &http.Server{
-		Handler:           s.guardLogins(s.pages(host)),
+		Handler:           s.guardLogins(host, s.pages(host)),
 		ConnState:         s.reportCertificate,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,

@@ -58,7 +58,7 @@ func TestForeignBearerTokenCountsOnlyWithAProvider(t *testing.T) {
 				Account:       func(context.Context, sdk.Credentials) ([]sdk.Identity, error) { return nil, sdk.ErrWrongLogin },
 				HasProviders:  func() bool { return provider },
 				ValidatorsFor: func([]sdk.Identity) any { return "the rules" },
-			}, &record{})
+			}, host{status: serving})
 			_, body := ask(t, http.MethodGet, url+"/validators", http.Header{"Authorization": {"Bearer of.a.proxy"}})
 			if strings.Contains(body, "is wrong") != provider {
 				t.Errorf("with a provider: %v: %s", provider, body)

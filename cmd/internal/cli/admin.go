@@ -75,6 +75,9 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 	if IsTLSRefusal(err) || errors.Is(err, ErrLoginRefused) {
 		return "", fmt.Errorf("admin port: %w", err)
 	}
+	if errors.Is(err, ErrStarting) {
+		return "", err
+	}
 	if err != nil || status.Instance != report.Instance {
 		return "", &noAdminError{server, address, err}
 	}
@@ -84,7 +87,8 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 
 // findForwarded returns an address at which the server's own admin port answers, beginning with the one that it has named.
 // It returns "" if there is no other address to try, or if none answers soon.
-func (a *AdminClient) findForwarded(ctx context.Context, search portSearch, named string) (string, error) {
+// The error has ErrStarting if a port that cannot check the login yet may be the right port.
+func (a *AdminClient) findForwarded(ctx context.Context, search portSearch, named string) (address string, starting error) {
 	others := search.adminCandidates(named)
 	if len(others) == 0 {
 		return "", nil
@@ -103,8 +107,11 @@ func (a *AdminClient) findForwarded(ctx context.Context, search portSearch, name
 		if err == nil && status.Instance == search.report.Instance {
 			return c.address, nil
 		}
+		if starting == nil && errors.Is(err, ErrStarting) {
+			starting = err
+		}
 	}
-	return "", nil
+	return "", starting
 }
 
 // noAdminError means that the admin port which a server has named does not answer, or belongs to another process.

@@ -62,12 +62,20 @@ var ErrLoginRefused = errors.New("the login is missing or wrong: give the right 
 
 // GetWithLogin requests a page with the login of --user, --token or else --auth. Without these flags it sends the login of
 // --sasl, but only over TLS, because SASL never reveals a password. The caller closes the body of the response.
+// If the server cannot check the login yet, the error has ErrStarting and the server's reason.
 func (a *AdminClient) GetWithLogin(ctx context.Context, address, path string) (*http.Response, error) {
 	authorization, err := a.authorization(strings.HasPrefix(address, secureScheme))
 	if err != nil {
 		return nil, err
 	}
-	return a.get(ctx, address, path, authorization)
+	resp, err := a.get(ctx, address, path, authorization)
+	if err != nil || resp.StatusCode != http.StatusServiceUnavailable || resp.Header.Get("Retry-After") == "" {
+		return resp, err
+	}
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024)) // a part is good enough
+	reason, _, _ := strings.Cut(string(text), "\n")
+	return nil, fmt.Errorf("%w: %s", ErrStarting, reason)
 }
 
 // authorization returns the value of the header Authorization, or "" without a login.

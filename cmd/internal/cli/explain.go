@@ -42,9 +42,13 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 		}
 	}
 	var status ServerStatus
-	address, locateErr := a.Locate(ctx)
-	known := locateErr == nil && a.GetJSON(ctx, address, "/status", &status) == nil
-	switch {
+	address, adminErr := a.Locate(ctx)
+	if adminErr == nil {
+		adminErr = a.GetJSON(ctx, address, "/status", &status)
+	}
+	switch known := adminErr == nil; {
+	case errors.Is(adminErr, ErrStarting):
+		return fmt.Errorf("%w; %v", err, adminErr)
 	case known && silent && !status.Serving:
 		return fmt.Errorf("%w; %s says: %s", err, status.Node, status.Why)
 	case known && unanswered:
@@ -52,7 +56,7 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 	case known && !silent && len(status.Warnings) > 0:
 		return fmt.Errorf("%w; %s says: %s", err, status.Node, strings.Join(status.Warnings, "; "))
 	case !known && (!silent || errors.Is(err, client.ErrNoSession)):
-		if errors.Is(locateErr, ErrAdminOff) {
+		if errors.Is(adminErr, ErrAdminOff) {
 			return fmt.Errorf("%w; read the server's log", err)
 		}
 		if a.Explicit {

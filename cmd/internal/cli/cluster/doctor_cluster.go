@@ -52,17 +52,28 @@ func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) (vi
 }
 
 // awaitCluster obeys --retry: it waits for a report, and for a server that has just started to serve. It does not delay the
-// checks of a cluster that has run for long and is in trouble.
+// checks of a cluster that has run for long and is in trouble. It says what it waits for, because a profile may set --retry.
 func awaitCluster(ctx context.Context, env *cli.Env) error {
 	if !env.Conn.Retries() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
+	told := false
+	tell := func(reason string) {
+		if !told && ctx.Err() == nil {
+			told = true
+			fmt.Fprintf(env.Out.Stderr, "note: waiting up to %v for the cluster to start (--retry=false does not wait): %s\n", env.Conn.Timeout, reason)
+		}
+	}
 	err := env.Conn.AwaitStart(ctx, cli.IsStarting, func() error {
 		report, server, err := env.Conn.ClusterReport(ctx)
-		if err == nil && report.Problem != "" && doctor.JustStarted(prober{env: env, report: report, server: server}.all(ctx)) {
+		if err == nil && report.Problem != "" && isStarting(prober{env: env, report: report, server: server}.all(ctx)) {
+			tell(cli.NotServingReason(report))
 			return cli.ErrStarting
+		}
+		if cli.IsStarting(err) {
+			tell(err.Error())
 		}
 		return err
 	})
@@ -70,6 +81,11 @@ func awaitCluster(ctx context.Context, env *cli.Env) error {
 		return nil
 	}
 	return err
+}
+
+// isStarting reports whether a member has just started, or has not got far enough to check the login.
+func isStarting(probes []doctor.Probe) bool {
+	return doctor.JustStarted(probes) || slices.ContainsFunc(probes, func(p doctor.Probe) bool { return p.Help == uncheckedLoginHelp })
 }
 
 // checkOwnCertificate checks the certificate of --tls-cert, if there is one.
@@ -208,6 +224,9 @@ func (p prober) reach(ctx context.Context, admin string, report *zookeeper.Clust
 	return p.env.Admin.Reach(ctx, admin)
 }
 
+// uncheckedLoginHelp is the advice for a member that cannot check the login.
+const uncheckedLoginHelp = "the member cannot check this login until it serves: repeat the command then, or use a certificate (--tls-cert)"
+
 // unchecked returns the probe of a member whose vitals cannot be read.
 func unchecked(id string, cause error) doctor.Probe {
 	probe := doctor.Probe{ID: id, Error: cause.Error()}
@@ -215,6 +234,8 @@ func unchecked(id string, cause error) doctor.Probe {
 		probe.Help = "to check its disk, memory, certificates and backups, set listen.admin, and restart the member"
 	} else if errors.Is(cause, cli.ErrSilent) {
 		probe.Help = "check the firewall in front of that port, or name another way to it with --admin HOST:PORT"
+	} else if errors.Is(cause, cli.ErrStarting) {
+		probe.Help = uncheckedLoginHelp
 	}
 	return probe
 }
@@ -261,6 +282,9 @@ func (p prober) other(ctx context.Context, m *zookeeper.MemberReport) doctor.Pro
 // members, and the one of the server itself. Their clock offsets refer to the clock of this machine.
 func (p prober) readVitals(ctx context.Context, admin string, report *zookeeper.ClusterReport) (all []doctor.Probe, own doctor.Probe) {
 	offset, files, err := p.readMetrics(ctx, admin)
+	if errors.Is(err, cli.ErrStarting) {
+		return nil, unchecked(report.Node, err)
+	}
 	if err != nil {
 		return nil, unchecked(report.Node, fmt.Errorf("its admin port: %w", cli.Fail(err)))
 	}
