@@ -199,6 +199,8 @@ func TestUndoingAMistakenRescue(t *testing.T) {
 
 		c.kill(c.n2)
 		c.kill(c.n3)
+		c.expect("", "doctor --data "+filepath.Join(c.dir, c.n2.id), 3, `^warning +data .* is retired: .* only copy of later writes`)
+		c.expect("", "backup verify "+filepath.Join(c.dir, c.n2.id), 0, `^retired .* only copy`)
 		rescue(c.n2, "", 5, `belongs to a retired cluster`)
 		rescue(c.n2, "--retired", 1, `another member is running: n1`)
 		c.expect(c.n2.zookeeper+","+c.n1.zookeeper, "get /early/w0", 1, "does not exist")

@@ -2,8 +2,10 @@ package main
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -128,9 +130,50 @@ func TestStatusWarnsThatRetiredMembersHaveTheOnlyCopy(t *testing.T) {
 		}()
 		for _, line := range []string{"status", "doctor", "member list"} {
 			out, errs, _ := runGrove(t, append(strings.Fields(line), "--server", listener.Addr().String())...)
-			if !regexp.MustCompile(`only copy .* undo .*grove manual rescue.* move the data directory away`).MatchString(out + errs) {
+			if !regexp.MustCompile(`only copy .* undo .*grove manual rescue.* move the data directory away.* only itself in cluster.members`).MatchString(out + errs) {
 				t.Errorf("%s says:\n%s%s", line, out, errs)
 			}
 		}
+	})
+}
+
+// After a stop of the whole cluster, one member starts alone, and cannot check the login of an account.
+func TestCommandsOfAnAccountAtAStartingMember(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		dir := t.TempDir()
+		pair(t, dir, "server")
+		certificate := filepath.Join(dir, "server.pem")
+		secure := map[string]string{"n1": freeAddress(t), "n2": freeAddress(t), "n3": freeAddress(t)}
+		e := newEnsembleWith(t, func(id string) []string {
+			return []string{superFlag, "--listen.http=off", "--data.min_free=80MiB", "--listen.zookeeper_tls", secure[id], "--tls.admin=login",
+				"--tls.certificate", certificate, "--tls.key", filepath.Join(dir, "server.key"), "--tls.client_ca", certificate}
+		})
+		expect := func(line string, want int, pattern string) {
+			out, errs, status := runGrove(t, append(strings.Fields(line), "--server", secure["n1"], "--tls-ca", certificate)...)
+			if status != want || !regexp.MustCompile(pattern).MatchString(errs+out) || strings.Contains(out, "admin port is reachable") {
+				t.Errorf("%s: status %d, want %d and %q:\n%s%s", line, status, want, pattern, errs, out)
+			}
+		}
+		time.Sleep(20 * time.Second)
+		expect("--auth super:secret user add ann --password a", 0, "")
+		for _, s := range e.servers {
+			e.kill(s)
+		}
+		e.start(e.servers[0])
+		time.Sleep(5 * time.Second)
+		const reason = "the server does not serve clients: .*it is starting"
+		var waiting sync.WaitGroup
+		for line, want := range map[string]int{"ready": 1, "top --once": 1, "validator status": 1, "status": 4, "doctor": 4} {
+			expect(line+" --user ann:a", want, reason)
+		}
+		for line, pattern := range map[string]string{
+			"ready": "^ok", "validator status": "", "status": `^note: waiting up to 1m0s .*--retry=false.*: n1 .*\nhealth: +warning`,
+		} {
+			waiting.Go(func() { expect(line+" --user ann:a --retry --timeout 1m", 0, pattern) })
+		}
+		time.Sleep(10 * time.Second)
+		e.start(e.servers[1])
+		waiting.Wait()
 	})
 }

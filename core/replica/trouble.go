@@ -59,7 +59,7 @@ func (t Trouble) Error() string {
 	case Retired:
 		return "the cluster is retired: a rescue has replaced it, and the retired members have the only copy of any later writes. " +
 			"If the rescue was a mistake, keep their data, and undo it: see 'grove manual rescue'. " +
-			"Otherwise move the data directory away, and start the server with cluster.join. " +
+			"Otherwise move the data directory away, and start the server with cluster.join, and with only itself in cluster.members. " +
 			"For a pod, keep a copy of its volume, and then delete the volume and the pod"
 	}
 	return string(t)

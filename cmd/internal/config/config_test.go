@@ -280,7 +280,7 @@ func TestErrorsNameKeyAndSource(t *testing.T) {
 			"other nodes cannot connect to listen.peer 0.0.0.0:2888: set cluster.members to n1=HOST:PORT with an address of this node"},
 		{parsed(t, "--cluster.observer"), "cluster.observer (flag --cluster.observer): needs cluster.join"},
 		{parsed(t, "--cluster.join=a:1", "--cluster.members=n1=a:1,n2=b:1"), "cluster.join (flag --cluster.join): " +
-			"with this key, cluster.members must be empty or name only this node"},
+			"with this key, cluster.members must be empty or name only this node: remove the other members from it"},
 		{parsed(t, "--sasl.users=hushhush"), "sasl.users (flag --sasl.users): user 1 is not of the form name:password"},
 		{parsed(t, "--zookeeper.require=world"), `zookeeper.require (flag --zookeeper.require): "world" is none of digest, sasl, x509`},
 		{parsed(t, "--zookeeper.max_frame=65MiB"), "zookeeper.max_frame (flag --zookeeper.max_frame): must be between 1KiB and 64MiB"},

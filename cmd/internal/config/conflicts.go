@@ -78,7 +78,7 @@ func (c *Config) clusterConflict() (key string, err error) {
 	peer := []string{c.TLS.PeerCertificate, c.TLS.PeerKey, c.TLS.PeerCA}
 	switch {
 	case len(c.Cluster.Join) > 0 && len(c.Members) > 1:
-		return "cluster.join", errors.New("with this key, cluster.members must be empty or name only this node")
+		return "cluster.join", errors.New("with this key, cluster.members must be empty or name only this node: remove the other members from it")
 	case len(c.Cluster.Join) > 0 && len(c.Members) == 0 && parse.IsWildcard(c.Listen.Peer):
 		return "cluster.join", fmt.Errorf("other nodes cannot connect to listen.peer %s: set cluster.members to %s=HOST:PORT with an address of this node", c.Listen.Peer, c.NodeID)
 	case c.Cluster.Observer && len(c.Cluster.Join) == 0:

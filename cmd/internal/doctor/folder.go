@@ -38,6 +38,10 @@ func CheckFolder(found *Findings, dir, configFile string) {
 	} else {
 		found.ok("data", "%s is not damaged: %s", dir, report.Summary())
 	}
+	if report.Retired {
+		found.warn("data", "keep it until you are sure that the rescue was right, see 'grove manual rescue'",
+			"%s is retired: a rescue has replaced its cluster, and it may have the only copy of later writes", dir)
+	}
 	least := uint64(config.Default().MinFree)
 	space := disk.NewSpace(dir, least, slog.New(slog.DiscardHandler))
 	switch err := space.Measure(); {

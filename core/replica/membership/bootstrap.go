@@ -129,7 +129,8 @@ func (j *joiner) likelyCluster() cluster.ID {
 func explainOtherCluster(err error) error {
 	if isOtherCluster(err) {
 		return fmt.Errorf("%w. cluster.members must be the list with which the cluster began, the same, to the letter, on every node. A new "+
-			"member of a running cluster needs cluster.join instead. One that has lost its data folder returns when a leader lists it at its address", err)
+			"member of a running cluster needs cluster.join instead, and only itself in cluster.members. "+
+			"A member that has lost its data folder returns when a leader lists it at its address", err)
 	}
 	return err
 }

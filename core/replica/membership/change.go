@@ -79,7 +79,7 @@ func (c *changer) carryOut(ctx context.Context, r peer.Request) error {
 	}
 	switch {
 	case !isMember && r.Kind == peer.RequestRejoin:
-		return fmt.Errorf("%s is not a member any more: to add it again, start it with cluster.join", r.Member.ID)
+		return fmt.Errorf("%s is not a member any more: to add it again, start it with cluster.join, and only itself in cluster.members", r.Member.ID)
 	case !isMember:
 		return fmt.Errorf("%s is not a member", r.Member.ID)
 	case r.Kind == peer.RequestRejoin:
@@ -192,7 +192,7 @@ func (c *changer) remove(ctx context.Context, m cluster.Member, after uint64) er
 // takeBack makes a member that lost its data an observer, on the leader.
 func (c *changer) takeBack(ctx context.Context, m cluster.Member, r peer.Request) error {
 	if m.Addr != r.Member.Addr {
-		return fmt.Errorf("%s is a member at %s, and not at %s: remove it, and start it with cluster.join", m.ID, m.Addr, r.Member.Addr)
+		return fmt.Errorf("%s is a member at %s, and not at %s: remove it, and start it with cluster.join, and only itself in cluster.members", m.ID, m.Addr, r.Member.Addr)
 	}
 	if m.Observer {
 		return c.confirmMembers()

@@ -20,8 +20,8 @@ var (
 	// ErrOtherCluster is in the error when the data folder or the configuration belongs to another cluster.
 	ErrOtherCluster = errors.New("this node belongs to another cluster")
 	// ErrRemoved is the reason why a node has no leader when it is not a member any more.
-	ErrRemoved = errors.New("this node was removed from the cluster. To add it again, start it with cluster.join and the peer port of a member; " +
-		"otherwise stop it and move its data folder away")
+	ErrRemoved = errors.New("this node was removed from the cluster. To add it again, start it with a member's peer port in cluster.join, " +
+		"and only itself in cluster.members; otherwise stop it and move its data folder away")
 
 	// errBehind is the refusal of a vote for now.
 	errBehind = errors.New("the member has not copied the log yet")

@@ -82,7 +82,7 @@ func memberRemoveCommand(env *cli.Env) *cobra.Command {
 
 		Use: "remove ID", Short: "Remove a member from the cluster", Args: cli.RangeArgs(1, 1),
 		Long: "Remove a member from the cluster. Its server keeps running, but serves no clients; its log and /readyz say that\n" +
-			"it is not a member. To add it again, restart it with --cluster.join.",
+			"it is not a member. To add it again, restart it with --cluster.join, and only itself in cluster.members.",
 		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) {
 			if _, ok := findMember(known, args[0]); !ok {
 				return memberChange{}, fmt.Errorf("%s is not a member: 'grove member list' shows the members", args[0])

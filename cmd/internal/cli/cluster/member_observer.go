@@ -31,7 +31,8 @@ func checkObserver(ctx context.Context, env *cli.Env, c *client.Client, id strin
 			if _, _, err := c.Reconfig(ctx, sdk.Reshape{Leaving: id, Version: -1}); err != nil {
 				return fmt.Errorf("%s cannot join (%s), and is still listed: run 'grove member remove %s': %w", id, m.Problem, id, err)
 			}
-			return fmt.Errorf("%s was not added: %s; move its data directory away, and start it with this ID and --cluster.join", id, m.Problem)
+			return fmt.Errorf("%s was not added: %s; move its data directory away, and start it with this ID, --cluster.join, "+
+				"and only itself in cluster.members", id, m.Problem)
 		}
 	}
 	return nil

@@ -21,6 +21,8 @@ type Report struct {
 	State *State `json:"state,omitempty"` // nil: there is no snapshot, and the log has everything
 	Log   Log    `json:"log"`
 
+	Retired bool `json:"retired,omitempty"` // the data directory belongs to a cluster that a rescue has replaced
+
 	spare error // what is damaged and not needed
 }
 
@@ -70,6 +72,11 @@ func (s Source) Inspect() (report Report, err error) {
 	f, isFolder := p.(*folder)
 	if isFolder {
 		entries = f.joined(f.Entries(0))
+		retired, err := f.Retired()
+		if err != nil {
+			return report, fmt.Errorf("%s: %w", path, err)
+		}
+		report.Retired = retired.Has(f.Cluster)
 	}
 	if err := report.Log.count(entries); err != nil {
 		return report, fmt.Errorf("%s: %w", path, err)
@@ -184,6 +191,9 @@ func (r Report) Print(w io.Writer) error {
 			l.First, l.Last, l.LastTerm, l.LastTime.Format(time.RFC3339), l.Records, l.Bytes)
 	}
 	_, err := fmt.Fprintf(w, "cluster   %s\nnode      %s\nsnapshot  %s\nlog       %s\n", r.Cluster, r.Node, state, log)
+	if r.Retired && err == nil {
+		_, err = fmt.Fprintln(w, "retired   by a rescue: the directory may have the only copy of later writes")
+	}
 	if r.OnlyKeys != "" && err == nil {
 		_, err = fmt.Fprintf(w, "content   %s\n", DescribeKeys(r.OnlyKeys))
 	}
