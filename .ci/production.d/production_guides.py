@@ -25,8 +25,9 @@ def guide(page: str, heading: str) -> list[str]:
 
 def quoted(page: str, beginning: str) -> str:
     """Returns the only text in backticks that has this beginning."""
-    text, = re.findall(rf"`({re.escape(beginning)}[^`]*)`", (manual.ROOT / manual.PAGES / f"{page}.md").read_text(encoding="utf8"))
-    return text
+    text = (manual.ROOT / manual.PAGES / f"{page}.md").read_text(encoding="utf8")
+    found, = re.findall(rf"`({re.escape(beginning)}[^`]*)`", text)
+    return str(found)
 
 
 def renamed(text: str, names: dict[str, str]) -> str:

@@ -96,7 +96,7 @@ class Machine:
     def files_with(self, text: str) -> list[str]:
         """Returns the files that this machine has written, and that contain a text."""
         written = f"/proc/{self.container.pid}/cwd/machines/{self.name}/upper"
-        return subprocess.run(["grep", "-rlF", text], cwd=written, check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
+        return subprocess.check_output(["grep", "-rlF", text], cwd=written, text=True).splitlines()
 
     def cut_off(self, *peers: "Machine") -> None:
         """Drops all packets between this machine and the peers."""

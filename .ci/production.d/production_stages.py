@@ -1,5 +1,6 @@
 """Runs the guides on one cluster. After each stage, it checks the clients, the backups and `grove doctor`."""
 
+import functools
 import math
 import re
 import time
@@ -27,7 +28,7 @@ class Production:
         self.clients = Clients(self.desk)
         settings, follow, await_backup = guide("buckets", "Upload every change")
         self.desk.run(renamed(settings, {"aws_access_key_id = shop": "aws_access_key_id = grove"}))
-        self.members["n2"].run(f"sudo cp $SOURCE/examples/systemd/grove-follow.service /etc/systemd/system\n{follow}")
+        self.members["n2"].run(follow)
         self.desk.run(await_backup)
         self.check("the production checklist")
 
@@ -35,7 +36,7 @@ class Production:
         """Installs Grove on an empty machine. n2 has no package, as the checklist allows."""
         machine = self.members[name] = Machine(int(name[1:]))
         if name == "n2":
-            machine.run(self.install)
+            machine.run(self.install + "sudo cp $SOURCE/examples/systemd/grove-follow.service /etc/systemd/system")
         else:
             machine.install_package()
         machine.run("GROVE_PROFILE=grove-cluster/users/admin/profile.yaml")
@@ -117,7 +118,7 @@ comes '…of another cluster uses this prefix…'"""
         for name in ("n1", "n4"):
             self.members.pop(name).destroy()
         wait(lambda: not self.desk.succeeds("grove --server 10.0.0.2 --retry=false ready"), "n2 has lost its leader")
-        self.desk.run(renamed(ask, {"10.0.0.1": "10.0.0.4", "10.0.0.2": "10.0.0.1"}))  # n1 was added last
+        self.desk.run(renamed(ask, {"10.0.0.1": "10.0.0.4", "10.0.0.2": "10.0.0.1"}))  # The profile lists n1 last.
         self.members["n2"].run(inspect + renamed(rescue, {"n3": "n2"}) + start)
         for name in ("n1", "n4"):
             self.new_machine(name)
@@ -135,7 +136,7 @@ comes '…of another cluster uses this prefix…'"""
             self.new_machine(name)
         for name, machine in self.members.items():
             machine.run(renamed(restore, {"n1": name}))
-        for name, machine in self.members.items():
+        for machine in self.members.values():
             machine.run(start)
         self.desk.run(check)
         self.check("lose all members", may_fail=True, may_lose_after=lost_at - UPLOAD_SECONDS)
@@ -156,13 +157,16 @@ comes '…of another cluster uses this prefix…'"""
     def restore_without_a_bucket(self) -> None:
         """Restores the file of a nightly backup on the old machines."""
         _, move_data, _ = guide("rescue", "Add the other members")
-        restore, = (line for line in guide("backup", "Restore a cluster")[0].splitlines() if line.startswith("grove backup"))
+        steps, = guide("backup", "Restore a cluster")
+        restore, = (line for line in steps.splitlines() if line.startswith("grove backup"))
         saved_at = time.time()
-        self.members["n1"].run("sudo systemctl start grove-backup; sudo sh -c 'cp $(ls /var/backups/grove/* | tail -n 1) last.grove'")
+        self.members["n1"].run("""sudo systemctl start grove-backup
+                                  sudo sh -c 'cp $(ls /var/backups/grove/* | tail -n 1) last.grove'""")
         for machine in self.members.values():
             machine.run(move_data)
         for machine in self.members.values():
-            machine.run("KEY=grove-cluster/nightly/backup.key CONFIG=/etc/grove/koanf.yaml\nsudo " + renamed(restore, {"monday": "last"}))
+            machine.run("KEY=grove-cluster/nightly/backup.key CONFIG=/etc/grove/koanf.yaml")
+            machine.run("sudo " + renamed(restore, {"monday": "last"}))
         for machine in self.members.values():
             machine.run("sudo systemctl start grove")
         self.check("restore a nightly backup", may_fail=True, may_lose_after=saved_at - 1)
@@ -173,8 +177,8 @@ comes '…of another cluster uses this prefix…'"""
         for name in ("n2", "n5"):
             machine = self.members[name]
             machine.run(move_data + "sudo systemctl start grove")
-            wait(lambda: self.desk.succeeds("curl -fsS --cacert $ADMIN/ca.pem --cert $ADMIN/client.pem "
-                                            f"'https://{machine.address}:9180/readyz?vote'"), f"{name} votes again")
+            votes = f"curl -fsS --cacert $ADMIN/ca.pem --cert $ADMIN/client.pem 'https://{machine.address}:9180/readyz?vote'"
+            wait(functools.partial(self.desk.succeeds, votes), f"{name} votes again")
         self.check("lose two disks, one after the other", may_fail=True)
 
     def move_all_addresses(self) -> None:
@@ -183,7 +187,8 @@ comes '…of another cluster uses this prefix…'"""
         written = acknowledged().keys() - self.clients.lost
         moved = {machine.address: f"10.0.0.2{name[1:]}" for name, machine in self.members.items()}
         self.desk.run("grove init move-member " + " ".join(f"{name}={moved[m.address]}" for name, m in self.members.items()))
-        self.desk.run(f"sed -i 's/^GROVE_SERVER=.*/GROVE_SERVER={':2281,'.join(moved.values())}:2281/' grove-cluster/backup/follow.env")
+        servers = ",".join(f"{address}:2281" for address in moved.values())
+        self.desk.run(f"sed -i '/^GROVE_SERVER=/s/=.*/={servers}/' grove-cluster/backup/follow.env")
         for machine in self.members.values():
             machine.run("sudo systemctl stop 'grove-follow*' grove")
             machine.move_to(moved[machine.address])
@@ -191,7 +196,8 @@ comes '…of another cluster uses this prefix…'"""
         for name, machine in self.members.items():
             machine.run(renamed(self.start, {"n1": name}))
         self.members["n2"].run(follow)
-        wait(lambda: self.desk.succeeds("[ $(grove member list | grep -c 'voter  *10.0.0.2[0-9]:2888') = 3 ]"), "all addresses are new")
+        all_moved = "[ $(grove member list | grep -c 'voter  *10.0.0.2[0-9]:2888') = 3 ]"
+        wait(lambda: self.desk.succeeds(all_moved), "all addresses are new")
         assert written <= set(self.desk.run(f"grove ls {LOG}").split()), "acknowledged writes are lost"
         self.desk.run(f"grove create /moved '{SECRET}'\n{await_backup}")
         wait(lambda: self.desk.succeeds("grove doctor"), "grove doctor has no warning")
@@ -205,7 +211,7 @@ comes '…of another cluster uses this prefix…'"""
         """Searches all that the members' machines have written, with old data, backups and journals, and the store."""
         for name, machine in self.members.items():
             machine.run(f"echo '{SECRET}' | sudo tee /var/lib/planted")
-            found = {file for file in machine.files_with(SECRET) if not file.startswith("home/ops/")}  # the scripts of this check
+            found = {file for file in machine.files_with(SECRET) if not file.startswith("home/ops/")}  # Scripts are there.
             assert found == {"var/lib/planted"}, f"{name} has clear text in {found}"
         host(f"grep -rlF '{SECRET}' store shared/*.grove && exit 1 || [ $? = 1 ]")
         self.passed("no disk has a secret")
