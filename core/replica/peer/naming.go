@@ -138,7 +138,7 @@ type stranger struct {
 
 // LastStranger returns which member of another cluster has last taken this node for one of its own, and when.
 func (p *Port) LastStranger() (id string, at time.Time) {
-	if s := p.stranger.Load(); s != nil {
+	if s := p.stranger.Load(); s != nil && s.cluster != p.Cluster() { // a node without data may have joined that cluster since
 		return s.id, s.at
 	}
 	return "", time.Time{}

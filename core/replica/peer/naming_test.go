@@ -227,3 +227,23 @@ func TestProvisionalClusterIDCausesNoWarning(t *testing.T) {
 		}
 	})
 }
+
+// A node without data expects another cluster than the leader's, refuses the leader, and then learns that it is a member.
+func TestOwnLeaderIsNoStrangerInHindsight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		p := NewPort(n.Listen("n2"), nil, Handlers{}, n.logger)
+		defer p.Close()
+		p.SetCluster(1 << 40)
+		p.Start()
+		NewTransport(p, "n2", simnet.Addr("n2")).Close()
+		n.greet(t, "n1", "n2", kindRaft)
+		if id, _ := p.LastStranger(); id != "n1" {
+			t.Fatalf("the stranger is %q", id)
+		}
+		p.SetCluster(thisCluster)
+		if id, _ := p.LastStranger(); id != "" {
+			t.Errorf("%s is still a stranger", id)
+		}
+	})
+}
