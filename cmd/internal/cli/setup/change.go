@@ -61,7 +61,7 @@ func (in *initializer) addMemberCommand() *cobra.Command {
 			if err != nil {
 				return "", err
 			}
-			in.warnIfEven(f.Voters())
+			in.warnIfEven(len(f.Voters()))
 			advice := in.memberTable(m) + "Copy the directory to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(m.ID)))
 			if len(before) == 1 {
 				advice += fmt.Sprintf("\nThen set cluster.join of %s to %q, or it cannot restart, and starts an empty cluster "+
@@ -84,8 +84,11 @@ func (in *initializer) moveMemberCommand() *cobra.Command {
 			"The directory must have the same voters as 'grove member list'. 'grove manual cluster-reference' has the steps.",
 		Example: "  grove init move-member n1=10.0.1.1 n2=10.0.1.2 n3=10.0.1.3", Args: cobra.MinimumNArgs(1),
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
-			return "Stop the members that move, and take their data directories along. Copy every member's directory to its host.\n" +
-				"Start the members that moved, and then restart the others one at a time. Give the clients the new addresses.\n" +
+			return "The settings now list the voters " + strings.Join(f.Voters(), ", ") + ". No member starts unless 'grove member list' has the same\n" +
+				"voters. If a member has never joined, run 'grove init remove-member', repeat a move, and then add that member again.\n" +
+				"Stop the members that move, and take their data directories along. Copy every member's directory to its host.\n" +
+				"Start the members that moved, and then restart the others one at a time.\n" +
+				"Give the new addresses to the clients, and to the backup job in its profile or follow.env.\n" +
 				hostEditsAdvice, f.MoveMembers(args)
 		}),
 	}
@@ -149,7 +152,7 @@ func (in *initializer) removeMemberCommand() *cobra.Command {
 			if err := f.RemoveMember(args[0]); err != nil {
 				return "", err
 			}
-			in.warnIfEven(f.Voters())
+			in.warnIfEven(len(f.Voters()))
 			return "Delete the folder of " + args[0] + " here and on its host: its certificate stays valid, and it has the users' passwords.\n" +
 				"If the folder has the member's data directory, move that away first.", nil
 		}),

@@ -101,14 +101,14 @@ func (f *Folder) RemoveMember(id string) error {
 	return nil
 }
 
-// Voters returns the number of members whose configuration does not make them observers.
-func (f *Folder) Voters() (count int) {
+// Voters returns the IDs of the members whose configuration does not make them observers.
+func (f *Folder) Voters() (ids []string) {
 	for _, m := range f.members {
 		if c, err := f.readConfig(m); err != nil || !c.isObserver() {
-			count++
+			ids = append(ids, m.ID)
 		}
 	}
-	return count
+	return ids
 }
 
 // Members returns the members.
