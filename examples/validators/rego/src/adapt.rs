@@ -3,26 +3,41 @@
 //! | written | evaluated | because in OPA |
 //! |---|---|---|
 //! | `not f(a.b)` | `__1 := a.b; not f(__1)` | a missing operand makes the negation undefined, not true |
-//! | `not f(a.b)` with `future.keywords.not` | `count([1 \| f(a.b)]) == 0` | that import negates the operands too |
+//! | `not a[x]` | `not a[__same(x)]` | a negation waits for its variables, and binds none |
+//! | `not f(a.b)` with `future.keywords.not` | `[1 \| f(a.b)] == []` | that import negates the operands too |
 //! | `lib.a` after `import data.lib` | `data.lib.a` | an import belongs to one file, and evaluates nothing |
 //! | `some x in a` | `some x in __items(a)` | a scalar has no items, and is no error |
 //! | `a + b` | `__add(a, b)` | an operand of another type makes the result undefined, and is no error |
 //! | `y := x in a` | `y := __member(x, a)` | a missing operand makes the result undefined, not false |
+//! | `s contains a.b if c` | `s contains __1 if { c; __1 := a.b }` | a missing value in a head skips one result, and is no error |
+//!
+//! The engine can reorder a body with `=`, with `y := x` or with a result in a function's last argument. There:
+//!
+//! | written | evaluated | because in OPA |
+//! |---|---|---|
+//! | `some x in a; b[x]` | `some x in a; b[__same(x)]` | an index waits for a declared variable |
+//! | `every y in a { f(x) }` | `every y in [a, x][0] { f(x) }` | `every` waits for the variables of its body |
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 use std::ops::Range;
 
 use anyhow::Result;
-use regorus::unstable::{ArithOp, BinOp, BoolOp, Expr, Lexer, Literal, LiteralStmt, Module, Query, Span, TokenKind};
+use regorus::unstable::{
+    ArithOp, BinOp, BoolOp, Expr, Lexer, Literal, LiteralStmt, Module, Query, Ref, Rule, RuleHead, Span, TokenKind,
+};
 use regorus::Value;
 
 use crate::builtins::Function;
-use crate::syntax::{parts, rule_parts};
+use crate::syntax::{
+    declared, has_variable, indexes, is_reordered, is_scalar, iterates, parts, root, rule_parts, visible_at,
+};
 use crate::{imports, names};
 
 /// The functions that the rewritten text calls.
 pub const FUNCTIONS: &[Function] = &[
     ("__items", 1, |mut args| Ok(args.pop().filter(is_collection).unwrap_or(Value::Undefined))),
+    ("__same", 1, |mut args| Ok(args.remove(0))),
     ("__member", 2, |args| Ok(contains(&args[1], &args[0]).into())),
     ("__member_at", 3, |args| Ok((args[2][&args[0]] == args[1]).into())),
 ];
@@ -40,13 +55,13 @@ fn contains(collection: &Value, item: &Value) -> bool {
     }
 }
 
-/// Returns the rewritten text of a file.
-pub fn rewrite(module: &Module) -> Result<String> {
+/// Returns the rewritten text of one of the modules.
+pub fn rewrite(module: &Module, modules: &[Ref<Module>]) -> Result<String> {
     let source = &module.package.span.source;
     let mut imported = module.imports.iter().map(|import| names::path(&import.refr).0);
     let negates_operands = imported.any(|name| matches!(&*name, "future.keywords" | "future.keywords.not" | "rego.v2"));
-    let mut file =
-        File { text: source.contents(), tokens: Vec::new(), edits: BTreeMap::new(), variables: 0, negates_operands };
+    let globals = names::globals(module, modules);
+    let mut file = File { text: source.contents(), globals, negates_operands, v1: module.rego_v1, ..File::default() };
     let mut lexer = Lexer::new(source);
     loop {
         let token = lexer.next_token()?;
@@ -57,15 +72,12 @@ pub fn rewrite(module: &Module) -> Result<String> {
         file.tokens.push(token.1.start as usize - quote..token.1.end as usize + quote);
     }
     imports::uses(module).into_iter().for_each(|(range, name)| file.replace(range, name));
-    for rule in &module.policy {
-        let (exprs, queries) = rule_parts(rule);
-        exprs.into_iter().for_each(|expr| file.expr(expr));
-        queries.into_iter().for_each(|query| file.query(query));
-    }
+    module.policy.iter().for_each(|rule| file.rule(rule));
     Ok(file.take(0..file.text.len()))
 }
 
 /// Collects the edits of a file, from the innermost expression outwards. Ranges count bytes.
+#[derive(Default)]
 struct File<'a> {
     text: &'a str,
     /// Unlike the engine's spans, these include the quotes of a string.
@@ -73,21 +85,60 @@ struct File<'a> {
     /// The end and the new text of each replaced range, by its start.
     edits: BTreeMap<usize, (usize, String)>,
     variables: usize,
+    /// The names of the rules and imports. Unlike a local variable, these can be undefined.
+    globals: BTreeSet<String>,
+    /// The variables that the current body declares, if the engine can reorder that body.
+    awaited: BTreeSet<String>,
+    /// The variables of all enclosing bodies that the engine can reorder.
+    visible: BTreeSet<String>,
+    v1: bool,
     /// Whether an import makes `not` apply to the operands of its expression too.
     negates_operands: bool,
 }
 
 impl File<'_> {
-    fn query(&mut self, query: &Query) {
-        for statement in &query.stmts {
+    /// Moves the operands of a rule's head to the end of its body, as OPA's compiler does.
+    fn rule(&mut self, rule: &Rule) {
+        let Rule::Spec { span, head, bodies } = rule else { return };
+        self.awaited = bodies.iter().flat_map(|body| awaited(&body.query)).collect();
+        rule_parts(rule).0.into_iter().for_each(|expr| self.expr(expr));
+        let (name, value) = match head {
+            RuleHead::Set { refr, key, .. } => (refr, key.as_ref()),
+            RuleHead::Compr { refr, assign, .. } | RuleHead::Func { refr, assign, .. } => {
+                (refr, assign.as_ref().map(|assign| &assign.value))
+            }
+        };
+        let terms = [indexes(name), value.map(|value| &**value).into_iter().collect()].concat();
+        if bodies.is_empty() && terms.iter().any(|term| iterates(term, &|name| !self.globals.contains(name))) {
+            let (last, range) = (self.hoist(&terms, ""), self.widen(span));
+            let text = format!("{} {}{{ {} }}", self.take(range.clone()), if self.v1 { "if " } else { "" }, last.join("; "));
+            self.replace(range, text);
+        }
+        let shared = if bodies.is_empty() { Vec::new() } else { self.hoist(&terms, "") };
+        for body in bodies {
+            let last = match &body.assign {
+                _ if !body.is_else => shared.clone(),
+                Some(assign) if !body.query.stmts.is_empty() => self.hoist(&[&assign.value], ""),
+                _ => Vec::new(),
+            };
+            self.query(&body.query, &last);
+        }
+    }
+
+    /// Rewrites the statements of a body, and appends others.
+    fn query(&mut self, query: &Query, appended: &[String]) {
+        let (hoisted, outer) = (self.variables, mem::replace(&mut self.awaited, awaited(query)));
+        let visible = self.visible.clone();
+        for (index, statement) in query.stmts.iter().enumerate() {
+            if is_reordered(query) {
+                self.visible.extend(visible_at(query, index));
+            }
             statement.with_mods.iter().for_each(|with| self.expr(&with.r#as));
             match &statement.literal {
                 Literal::SomeVars { .. } => {}
                 Literal::SomeIn { collection, .. } => {
                     self.expr(collection);
-                    let range = self.extent(collection);
-                    let text = format!("__items({})", self.take(range.clone()));
-                    self.replace(range, text);
+                    self.enclose(collection, "__items(", ")");
                 }
                 Literal::Expr { expr, .. } if matches!(**expr, Expr::Membership { key: None, .. }) => self.inside(expr),
                 Literal::Expr { expr, .. } => self.expr(expr),
@@ -95,16 +146,65 @@ impl File<'_> {
                 Literal::NotExpr { expr, .. } => self.negation(statement, expr),
                 Literal::Every { domain, query, .. } => {
                     self.expr(domain);
-                    self.query(query);
+                    self.query(query, &[]);
+                    self.wait_for_variables(statement, domain);
                 }
             }
         }
+        (self.awaited, self.visible) = (outer, visible);
+        let (Some(first), Some(last)) = (query.stmts.first(), query.stmts.last()) else { return };
+        if self.variables > hoisted || !appended.is_empty() {
+            let range = self.widen(&first.span).start..self.widen(&last.span).end;
+            let text = [&[self.take(range.clone())], appended].concat().join("; ");
+            let needs_braces = self.token(self.token_at(range.start) - 1) == "if";
+            self.replace(range, if needs_braces { format!("{{ {text} }}") } else { text });
+        }
+    }
+
+    /// Adds the outer variables that the body of an `every` reads to its domain, where the engine sees them.
+    fn wait_for_variables(&mut self, statement: &LiteralStmt, domain: &Expr) {
+        let body = self.token_at(self.extent(domain).end)..self.token_at(self.widen(&statement.span).end);
+        let names = body.map(|token| self.token(token)).filter(|name| !matches!(*name, "_" | "input" | "data"));
+        let names: Vec<_> = names.filter(|name| self.visible.contains(*name) && !self.globals.contains(*name)).collect();
+        if !names.is_empty() {
+            self.enclose(domain, "[", &format!(", {}][0]", names.join(", ")));
+        }
+    }
+
+    /// Replaces the operands that can be undefined with variables, and returns the statements that assign those.
+    fn hoist(&mut self, terms: &[&Expr], modifiers: &str) -> Vec<String> {
+        let mut statements = Vec::new();
+        for term in terms {
+            match term {
+                Expr::Var { span, .. } if !self.globals.contains(span.text()) => {}
+                Expr::ArrayCompr { .. } | Expr::SetCompr { .. } | Expr::ObjectCompr { .. } => {}
+                Expr::Array { .. } | Expr::Set { .. } | Expr::Object { .. } => {
+                    statements.extend(self.hoist(&parts(term).0, modifiers))
+                }
+                _ if is_scalar(term) => {}
+                _ => {
+                    if matches!(term, Expr::Var { .. }) {
+                        self.enclose(term, "__same(", ")"); // a local variable may hide the rule
+                    }
+                    self.variables += 1;
+                    let (range, variable) = (self.extent(term), format!("__{}", self.variables));
+                    statements.push(format!("{variable} := {}{modifiers}", self.take(range.clone())));
+                    self.replace(range, variable);
+                }
+            }
+        }
+        statements
     }
 
     fn inside(&mut self, expr: &Expr) {
         let (exprs, query) = parts(expr);
-        exprs.into_iter().for_each(|expr| self.expr(expr));
-        query.into_iter().for_each(|query| self.query(query));
+        let Some(query) = query else { return exprs.into_iter().for_each(|expr| self.expr(expr)) };
+        let outer = mem::replace(&mut self.awaited, awaited(query));
+        exprs.iter().for_each(|expr| self.expr(expr));
+        self.awaited = outer;
+        let has_loop = exprs.iter().any(|term| iterates(term, &|name| name == "_"));
+        let last = if has_loop { self.hoist(&exprs, "") } else { Vec::new() };
+        self.query(query, &last);
     }
 
     /// Replaces each operator that needs it with a function.
@@ -120,6 +220,7 @@ impl File<'_> {
             Expr::BinExpr { op: BinOp::Intersection, lhs, .. } => ("__intersection", lhs),
             Expr::Membership { key: None, value, .. } => ("__member", value),
             Expr::Membership { value, .. } => ("__member_at", value),
+            Expr::RefBrack { index, .. } if is_lookup(index, &self.awaited) => return self.enclose(index, "__same(", ")"),
             _ => return,
         };
         let whole = self.extent(expr);
@@ -135,36 +236,31 @@ impl File<'_> {
 
     /// Moves the operands of a negation into statements in front of it, as OPA's compiler does.
     fn negation(&mut self, statement: &LiteralStmt, expr: &Expr) {
-        let mut operands = Vec::new();
-        match expr {
-            Expr::BoolExpr { op: BoolOp::Eq, lhs, rhs, .. } | Expr::AssignExpr { lhs, rhs, .. } => {
-                operands_within(lhs, &mut operands);
-                operands_within(rhs, &mut operands);
-            }
-            Expr::Call { .. } | Expr::BoolExpr { .. } | Expr::Membership { .. } => {
-                parts(expr).0.into_iter().for_each(|part| operand(part, &mut operands))
-            }
-            _ => operands_within(expr, &mut operands),
+        if matches!(expr, Expr::Membership { .. }) {
+            self.inside(expr);
+        } else {
+            self.expr(expr);
         }
-        if operands.is_empty() {
-            return self.inside(expr);
-        }
+        // A side of an equation, or all that follows `not`, may itself be missing.
+        let (mut operands, sides) = match expr {
+            Expr::BoolExpr { op: BoolOp::Eq, .. } | Expr::AssignExpr { .. } => (Vec::new(), parts(expr).0),
+            Expr::Call { .. } | Expr::BoolExpr { .. } | Expr::Membership { .. } => (parts(expr).0, Vec::new()),
+            _ => (Vec::new(), vec![expr]),
+        };
+        let keys: Vec<_> = sides.iter().flat_map(|side| indexes(side)).collect();
+        operands.extend(sides.into_iter().map(root).filter(|root| !matches!(root, Expr::Var { .. })));
+        operands.extend(&keys);
         let not = self.not_before(expr);
         let start = self.tokens[not].start;
         let negated = self.balance(start..self.extent(expr).end);
         let end =
             statement.with_mods.last().map_or(negated.end, |with| self.balance(start..self.extent(&with.r#as).end).end);
-        let modifiers = self.take(negated.end..end);
-        let mut text = String::new();
-        for operand in operands {
-            self.expr(operand);
-            self.variables += 1;
-            let (range, variable) = (self.extent(operand), format!("__{}", self.variables));
-            text += &format!("{variable} := {}{}; ", self.take(range.clone()), self.flatten(negated.end..end));
-            self.replace(range, variable);
+        let mut statements = self.hoist(&operands, &self.flatten(negated.end..end));
+        for key in keys.into_iter().filter(|key| !is_scalar(key) && !has_variable(key, &|name| name == "_")) {
+            self.enclose(key, "__same(", ")");
         }
-        text = text + &self.take(negated) + &modifiers;
-        self.replace(start..end, if self.token(not - 1) == "if" { format!("{{ {text} }}") } else { text });
+        statements.push(self.take(start..end));
+        self.replace(start..end, statements.join("; "));
     }
 
     /// Makes a negation true if its expression has no result. Braces enclose a body here, not a set.
@@ -176,7 +272,7 @@ impl File<'_> {
         if matches!(expr, Expr::Set { .. }) {
             text = text.trim().strip_prefix('{').and_then(|rest| rest.strip_suffix('}')).unwrap_or(&text).into();
         }
-        self.replace(not.start..body.end, format!("count([1 | {text}]) == 0"));
+        self.replace(not.start..body.end, format!("[1 | {text}] == []"));
     }
 
     /// Returns the index of the token that negates an expression.
@@ -186,19 +282,21 @@ impl File<'_> {
 
     /// Returns the range of an expression. The engine's span can lack a quote or a bracket at either end.
     fn extent(&self, expr: &Expr) -> Range<usize> {
-        let widen = |span: &Span| {
-            let (start, end) = (span.start as usize, span.end as usize);
-            let (first, last) = (self.token_at(start), self.tokens.partition_point(|token| token.start < end) - 1);
-            let is_string = self.token(first).starts_with(['"', '`']);
-            (if is_string { self.tokens[first].start } else { start })..self.tokens[last].end
-        };
-        let mut range = widen(expr.span());
+        let mut range = self.widen(expr.span());
         let inner = parts(expr).0;
         for part in inner.first().into_iter().chain(inner.last().filter(|_| inner.len() > 1)) {
             let part = self.extent(part);
             range = range.start.min(part.start)..range.end.max(part.end);
         }
         self.balance(range)
+    }
+
+    /// Returns the range of a span with the quotes at its ends.
+    fn widen(&self, span: &Span) -> Range<usize> {
+        let (start, end) = (span.start as usize, span.end as usize);
+        let (first, last) = (self.token_at(start), self.tokens.partition_point(|token| token.start < end) - 1);
+        let is_string = self.token(first).starts_with(['"', '`']);
+        (if is_string { self.tokens[first].start } else { start })..self.tokens[last].end
     }
 
     /// Extends a range until it has the partner of each bracket.
@@ -247,6 +345,12 @@ impl File<'_> {
         text
     }
 
+    fn enclose(&mut self, expr: &Expr, before: &str, after: &str) {
+        let range = self.extent(expr);
+        let text = format!("{before}{}{after}", self.take(range.clone()));
+        self.replace(range, text);
+    }
+
     fn replace(&mut self, range: Range<usize>, text: String) {
         self.edits.insert(range.start, (range.end, text));
     }
@@ -262,27 +366,11 @@ impl File<'_> {
     }
 }
 
-/// Adds an operand, or its items if it is a literal collection.
-fn operand<'e>(expr: &'e Expr, found: &mut Vec<&'e Expr>) {
-    match expr {
-        Expr::Var { span, .. } if matches!(span.text(), "_" | "input") => {}
-        Expr::String { .. } | Expr::RawString { .. } | Expr::Number { .. } | Expr::Bool { .. } | Expr::Null { .. } => {}
-        Expr::Array { .. } | Expr::Set { .. } | Expr::Object { .. } => {
-            parts(expr).0.into_iter().for_each(|item| operand(item, found))
-        }
-        _ => found.push(expr),
-    }
+fn awaited(query: &Query) -> BTreeSet<String> {
+    declared(if is_reordered(query) { &query.stmts } else { &[] })
 }
 
-/// Adds the operands of a term that may itself be missing: a side of an equation, or all that follows `not`.
-fn operands_within<'e>(expr: &'e Expr, found: &mut Vec<&'e Expr>) {
-    match expr {
-        Expr::Var { .. } => {}
-        Expr::RefDot { refr, .. } => operands_within(refr, found),
-        Expr::RefBrack { refr, index, .. } => {
-            operands_within(refr, found);
-            operand(index, found);
-        }
-        _ => operand(expr, found),
-    }
+/// Reports whether an index has variables, and all of them are known.
+fn is_lookup(index: &Expr, known: &BTreeSet<String>) -> bool {
+    has_variable(index, &|_| true) && !has_variable(index, &|name| name == "_" || !known.contains(name))
 }

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use regorus::unstable::{AssignOp, Expr, Literal, Module, Query, Rule, RuleHead};
 
-use crate::names::{head, path};
+use crate::names::{alias, head, path};
 use crate::syntax::{parts, rule_parts};
 
 /// Returns the range and the full name of each use.
@@ -14,9 +14,8 @@ pub fn uses(module: &Module) -> Vec<(Range<usize>, String)> {
     let mut imports = BTreeMap::new();
     for import in &module.imports {
         let target = path(&import.refr).0;
-        let alias = import.r#as.as_ref().map(|alias| alias.text()).or(target.rsplit('.').next()).unwrap_or_default();
         if (target.starts_with("data.") || target.starts_with("input.")) && !import.span.text().contains('[') {
-            imports.insert(alias.to_string(), target.clone());
+            imports.insert(alias(import), target);
         }
     }
     let mut found = Vec::new();

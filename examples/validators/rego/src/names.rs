@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
-use regorus::unstable::{Expr, Literal, Module, Query, Ref, Rule, RuleHead, BUILTINS};
+use regorus::unstable::{Expr, Import, Literal, Module, Query, Ref, Rule, RuleHead, BUILTINS};
 use regorus::Value;
 
 use crate::builtins::Function;
@@ -55,11 +55,10 @@ pub fn resolve(modules: &[Ref<Module>], extensions: &[Function], data: &Data) ->
         let mut file = File { names: &mut names, package: package(module), imports: BTreeMap::new(), inputs };
         for import in &module.imports {
             let target = path(&import.refr).0;
-            let alias = import.r#as.as_ref().map(|alias| alias.text()).or(target.rsplit('.').next()).unwrap_or_default();
             if target.starts_with("data.") {
-                file.imports.insert(alias.into(), target.clone());
+                file.imports.insert(alias(import), target.clone());
             } else if target == "input" {
-                file.inputs.push(alias.into());
+                file.inputs.push(alias(import));
             }
             file.note_review(&import.refr, &target);
         }
@@ -74,6 +73,18 @@ pub fn resolve(modules: &[Ref<Module>], extensions: &[Function], data: &Data) ->
         patterns::prepare(pattern.as_string()?).ok(); // another variable may have the same name
     }
     Ok(names)
+}
+
+/// Returns the names of a file's imports, and of the rules in its package.
+pub fn globals(module: &Module, modules: &[Ref<Module>]) -> BTreeSet<String> {
+    let package = modules.iter().filter(|other| path(&other.package.refr) == path(&module.package.refr));
+    let rules = package.flat_map(|file| &file.policy).filter_map(|rule| head(rule).0.split('.').next().map(String::from));
+    rules.chain(module.imports.iter().map(alias)).collect()
+}
+
+/// Returns the name that an import defines.
+pub fn alias(import: &Import) -> String {
+    import.r#as.as_ref().map_or_else(|| last_name(&import.refr), |alias| alias.text().into())
 }
 
 /// Returns the name of a rule and, for a function, its number of arguments.

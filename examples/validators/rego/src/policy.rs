@@ -129,7 +129,7 @@ fn new_engine(modules: &[Ref<Module>], checks: &[Check], data: Value) -> Result<
     let (max_col, max_file_bytes, max_lines) = (NonZeroU32::MAX, NonZeroUsize::MAX, NonZeroUsize::MAX);
     engine.set_policy_length_config(PolicyLengthConfig { max_col, max_file_bytes, max_lines });
     for (index, module) in modules.iter().enumerate() {
-        add_file(&mut engine, format!("{FILE}{index}"), adapt::rewrite(module)?)?;
+        add_file(&mut engine, format!("{FILE}{index}"), adapt::rewrite(module, modules)?)?;
     }
     let expressions: Vec<_> = checks.iter().map(Check::expression).collect();
     let mut all = format!("package {ALL}\nresults := [{}]\n", expressions.join(",\n"));
@@ -183,7 +183,7 @@ fn split(text: &str) -> Result<Vec<String>> {
     let mut lexer = Lexer::new(&source);
     let (mut files, mut file, mut start, mut first) = (Vec::new(), String::new(), 0, true);
     loop {
-        let token = lexer.next_token()?;
+        let token = lexer.next_token().map_err(|error| name_interpolation(&source, error))?;
         if token.0 == TokenKind::Eof {
             files.push(file + &text[start..]);
             return Ok(files);
@@ -194,6 +194,15 @@ fn split(text: &str) -> Result<Vec<String>> {
         }
         first = false;
     }
+}
+
+/// Replaces the lexer's error about the `$` in front of a string.
+fn name_interpolation(source: &Source, error: Error) -> Error {
+    let Some((line, column)) = position(&error).filter(|_| cause(&error) == "invalid character") else { return error };
+    if !["$\"", "$`"].iter().any(|start| source.line(line - 1).contains(start)) {
+        return error;
+    }
+    source.error(line, column, "string interpolation is not supported: write sprintf or concat")
 }
 
 /// Adds a file in Rego v1 or v0. If both fail, the parser that got further has found the author's mistake.
