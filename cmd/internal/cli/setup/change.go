@@ -16,7 +16,7 @@ import (
 
 const reloadAdvice = "Copy the members' files to their hosts, and send the servers SIGHUP."
 
-const hostEditsAdvice = "If you have edited a koanf.yaml on its host, first copy it back, and repeat this command."
+const hostEditsAdvice = "If you have edited a koanf.yaml on its host, first copy it and its key file back, and repeat this command."
 
 // change returns a RunE function that lets edit change the folder. It prints the files with a new content, and then
 // the advice that edit has returned.
@@ -68,7 +68,7 @@ func (in *initializer) addMemberCommand() *cobra.Command {
 					"if it loses its data:\n  echo 'cluster.join: [%[2]q]' | grove init configure --member %[1]s%[3]s -",
 					before[0].ID, m.Address(m.Ports.Peer), in.dirFlag())
 			}
-			return advice, nil
+			return advice + "\nIf you have edited a koanf.yaml on its host, the new member lacks that edit: add it with 'grove init configure'.", nil
 		}),
 	}
 	cmd.Flags().BoolVar(&how.Observer, "observer", false, "the member serves clients, and has no vote")
@@ -114,7 +114,7 @@ func (in *initializer) configureCommand() *cobra.Command {
 			return in.change(func(f *clusterdir.Folder, _ []string) (string, error) {
 				advice := "Copy the members' files to their hosts, and restart the members one at a time.\n" + hostEditsAdvice
 				if s.Encrypt {
-					advice += "\n" + in.keyAdvice()
+					advice += "\nNever overwrite a data.key that a host already has: its data needs that key.\n" + in.keyAdvice()
 				}
 				return advice, f.Configure(s)
 			})(cmd, args)

@@ -16,11 +16,12 @@ import (
 
 // protecting matches the keys that decide who can read or change data.
 var protecting = regexp.MustCompile(`^(data\.key_|auth\.|tls\.|sasl\.|oidc\.|kerberos\.|log\.audit|listen\.(zookeeper|http)$|` +
-	`zookeeper\.(require|four)|nats\.(data|users|tls_|secret|token|requests|writes|paths|account_streams)|etcd\.(tls|client|private))`)
+	`zookeeper\.(require|four)|nats\.(data|users|tls_|secret|token|requests|writes|paths|account_streams|url|credentials|details|kv)|` +
+	`etcd\.(tls|client|private|root)|frontends|cluster\.reconfig)`)
 
 // hostFileKeys name files that are made for one host, so members may differ in them.
 var hostFileKeys = []string{"tls.certificate", "tls.key", "tls.peer_certificate", "tls.peer_key", "nats.tls_cert", "nats.tls_key",
-	"etcd.certificate", "etcd.key", "kerberos.keytab"}
+	"etcd.certificate", "etcd.key", "kerberos.keytab", "nats.credentials"}
 
 const differenceAdvice = "make them agree with 'grove init configure', or choose a member with --like"
 
@@ -38,6 +39,7 @@ func (f *Folder) inherit(c *memberConfig, others roster) error {
 		}
 		models = append(models, model)
 		maps.Copy(keys, model.Values)
+		c.mode &= model.mode
 	}
 	if len(models) == 0 {
 		if f.files.exists(KeyFile) {
@@ -55,6 +57,11 @@ func (f *Folder) inherit(c *memberConfig, others roster) error {
 		if err := f.inheritFiles(c, key, models); err != nil {
 			return err
 		}
+	}
+	keyFiles := append(others.each(func(m Member) string { return memberPath(m.ID, KeyFile) }), KeyFile)
+	if i := slices.IndexFunc(keyFiles, f.files.exists); i >= 0 && c.Text(keySetting) == "" && !c.hasKeyCommand() {
+		return fmt.Errorf("no koanf.yaml here uses the key %s, so %s would store clear text: copy the members' koanf.yaml back "+
+			"from their hosts, or move that key away if the cluster does not encrypt", f.files.path(keyFiles[i]), c.ID)
 	}
 	if file := c.Text(keySetting); file != "" && !strings.HasPrefix(file, config.FolderPrefix) {
 		f.warn("%s needs the key file %s on its host, because data.key_file names it", c.ID, file)

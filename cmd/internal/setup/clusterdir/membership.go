@@ -82,6 +82,7 @@ func (f *Folder) AddMember(text string, how Joining) (Member, error) {
 	if how.Observer {
 		c.set("cluster.observer", "true")
 	}
+	c.before = nil // the file needs its mode even if no value has changed
 	if err := f.putConfig(c, nil); err != nil {
 		return m, err
 	}

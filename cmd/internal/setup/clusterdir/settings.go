@@ -2,6 +2,7 @@ package clusterdir
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,15 +20,15 @@ import (
 // KeyFile is the name of the key for encryption at rest, in the folder and in each member's directory.
 const KeyFile = "data.key"
 
-const keySetting = "data.key_file"
+const keySetting, commandSetting = "data.key_file", "data.key_command"
 
 var (
 	// ownKeys say who a member is, and how it finds its cluster. No member gets them from another member.
 	ownKeys = []string{"node.id", "cluster.members", "cluster.join", "cluster.observer"}
 	// outputKeys name what a member writes.
 	outputKeys = []string{"data.dir", "nats.store_dir", "log.audit"}
-	// passwordKeys can have a password in their value.
-	passwordKeys = []string{"sasl.users", "nats.users", "nats.url", "frontends"}
+	// secretKeys can have a secret in their value.
+	secretKeys = []string{"sasl.users", "nats.users", "nats.url", "frontends", commandSetting, "auth.super"}
 	// generatedFiles are the files of a member that this package makes itself.
 	generatedFiles = []string{configFile, memberFile, authorityFile, clientsCAFile, firstAdminFile, saslUsersFile, natsUsersFile, etcdFile}
 )
@@ -47,6 +48,7 @@ type memberConfig struct {
 	Member
 	*config.Document
 	before map[string]any // the values that the file had
+	mode   fs.FileMode
 }
 
 // readConfig parses the configuration file of a member.
@@ -60,7 +62,11 @@ func (f *Folder) readConfig(m Member) (*memberConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &memberConfig{m, document, maps.Clone(document.Values)}, nil
+	mode := publicMode
+	if info, err := os.Stat(document.Name); err == nil {
+		mode = info.Mode().Perm()
+	}
+	return &memberConfig{m, document, maps.Clone(document.Values), mode}, nil
 }
 
 // readConfigs returns the configurations of all members, or of the member with an ID.
@@ -98,15 +104,11 @@ func (f *Folder) putConfig(c *memberConfig, patch *config.Document) error {
 	if err != nil {
 		return err
 	}
-	mode := publicMode
-	if info, err := os.Stat(c.Name); err == nil {
-		mode = info.Mode().Perm()
-	}
-	if slices.ContainsFunc(passwordKeys, func(key string) bool { return c.Values[key] != nil }) {
-		mode = secretMode
+	if slices.ContainsFunc(secretKeys, func(key string) bool { return c.Values[key] != nil }) {
+		c.mode = secretMode
 	}
 	text, err := c.Bytes()
-	f.files.put(ConfigPath(c.ID), text, mode)
+	f.files.put(ConfigPath(c.ID), text, c.mode)
 	return err
 }
 
@@ -126,11 +128,9 @@ func (f *Folder) Configure(s Settings) error {
 	if err != nil {
 		return err
 	}
-	keysInUse := make([]string, len(configs))
+	oldKeys := make([]*datakey.Keyring, len(configs))
 	for i, c := range configs {
-		if keys, _ := f.keysOf(c); keys != nil { // a damaged file may be replaced
-			keysInUse[i] = keys.KeyID()
-		}
+		oldKeys[i], _ = f.keysOf(c) // a damaged file may be replaced
 		if err := f.copyFiles(c.ID, s.Copy); err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ func (f *Folder) Configure(s Settings) error {
 		if err := f.putConfig(c, s.Patch); err != nil {
 			return err
 		}
-		if err := f.checkKeys(c, keysInUse[i]); err != nil {
+		if err := f.checkKeys(c, oldKeys[i]); err != nil {
 			return err
 		}
 	}
@@ -160,7 +160,7 @@ func (f *Folder) merge(c *memberConfig, s Settings) error {
 	if s.Patch != nil {
 		for _, key := range s.Patch.Keys() {
 			value := s.Patch.Values[key]
-			if s.Patch.IsBlank(key) {
+			if s.Patch.IsBlank(key) || value == "" && protecting.MatchString(key) { // a variable of a script is not set
 				return fmt.Errorf("%s: %s has no value: write null to restore the default", s.Patch.Name, key)
 			}
 			if s.Only == "" && f.members.isOwnSetting(key, value) {
@@ -179,16 +179,42 @@ func (f *Folder) merge(c *memberConfig, s Settings) error {
 	return nil
 }
 
-// noteReplaced names the values that only some members had, and that are gone. The operator has probably chosen them.
+// noteReplaced names the values that are gone, if they were items of a list or only some members had them.
 func (f *Folder) noteReplaced(configs []*memberConfig) {
 	for _, c := range configs {
 		for _, key := range slices.Sorted(maps.Keys(c.before)) {
 			differs := func(other *memberConfig) bool { return !config.SameValue(key, c.before[key], other.before[key]) }
-			if !config.SameValue(key, c.before[key], c.Values[key]) && slices.ContainsFunc(configs, differs) {
+			switch lost := lostItems(key, c.before[key], c.Values[key]); {
+			case config.SameValue(key, c.before[key], c.Values[key]) || slices.Contains(ownKeys, key):
+			case len(lost) > 0:
+				f.warn("the new value replaces the whole list %s of %s, which loses: %s", key, c.ID, strings.Join(lost, ", "))
+			case slices.ContainsFunc(configs, differs):
 				f.warn("%s had its own value of %s, which is now replaced: %s", c.ID, key, show(key, c.before[key]))
 			}
 		}
 	}
+}
+
+// lostItems describes the items of an old list that a new value lacks. An entry with a name may change.
+func lostItems(key string, old, value any) (lost []string) {
+	items, _ := old.([]any)
+	kept, isList := value.([]any)
+	if !isList {
+		kept = []any{value}
+	} else if text, _ := old.(string); text != "" {
+		items = []any{text}
+	}
+	name := func(item any) string {
+		entry, _ := item.(map[string]any)
+		text, _ := entry["name"].(string)
+		return text
+	}
+	for _, item := range items {
+		if !slices.ContainsFunc(kept, func(k any) bool { return reflect.DeepEqual(k, item) || name(k) != "" && name(k) == name(item) }) {
+			lost = append(lost, cmp.Or(name(item), show(key, item)))
+		}
+	}
+	return lost
 }
 
 // show returns a value for a message.
@@ -196,7 +222,7 @@ func show(key string, value any) string {
 	switch {
 	case value == nil:
 		return "the default"
-	case slices.Contains(passwordKeys, key) || key == "data.key_command" || key == "auth.super":
+	case slices.Contains(secretKeys, key):
 		return "a value that may be secret"
 	}
 	return datakey.Redact(strings.Join(strings.Fields(fmt.Sprint(value)), " "))
@@ -246,16 +272,37 @@ func (f *Folder) keysOf(c *memberConfig) (*datakey.Keyring, error) {
 	return datakey.Parse(f.files.path(memberPath(c.ID, name)), content)
 }
 
-// checkKeys returns an error if a member would lose the key with which it has encrypted its data.
-func (f *Folder) checkKeys(c *memberConfig, inUse string) error {
+// hasKeyCommand reports whether the member gets its keys from a command.
+func (c *memberConfig) hasKeyCommand() bool {
+	return !config.SameValue(commandSetting, c.Values[commandSetting], nil)
+}
+
+// checkKeys returns an error if a member would lose the key with which it has encrypted its data. It warns of other keys
+// that the member may lose, and of a key that KeyFile lacks. old is nil if the member had no keys in its directory.
+func (f *Folder) checkKeys(c *memberConfig, old *datakey.Keyring) error {
 	keys, err := f.keysOf(c)
+	inUse := old.KeyID()
 	switch {
-	case err != nil || inUse == "":
+	case err != nil:
 		return err
-	case keys != nil && !keys.HasKey(inUse):
+	case inUse != "" && keys != nil && !keys.HasKey(inUse):
 		return fmt.Errorf("%s encrypts with the key %s, which the new key file lacks: change keys with 'grove key rotate'", c.ID, inUse)
-	case c.Text(keySetting) == "" && config.SameValue("data.key_command", c.Values["data.key_command"], nil):
+	case inUse != "" && c.Text(keySetting) == "" && !c.hasKeyCommand():
 		return fmt.Errorf("%s encrypts with the key %s, and needs it to read its data: first see 'grove key off'", c.ID, inUse)
+	}
+	lost := slices.DeleteFunc(old.IDs(), keys.HasKey)
+	for _, key := range []string{keySetting, commandSetting} {
+		if old == nil && !config.SameValue(key, c.before[key], nil) && !config.SameValue(key, c.before[key], c.Values[key]) {
+			lost = append(lost, "of its former "+key)
+		}
+	}
+	for _, key := range lost {
+		f.warn("%s may lose the key %s: keep a copy while a data directory or a backup needs that key", c.ID, key)
+	}
+	if original, err := f.files.read(KeyFile); err == nil && keys.KeyID() != "" {
+		if kept, _ := datakey.Parse(KeyFile, original); !kept.HasKey(keys.KeyID()) {
+			f.warn("%s keeps its own key, which %s lacks: keep a copy of the member's file too", c.ID, f.files.path(KeyFile))
+		}
 	}
 	return nil
 }
@@ -268,13 +315,14 @@ func (f *Folder) encrypt(configs []*memberConfig) (err error) {
 		if content, err = f.files.read(sources[i]); err != nil {
 			return err
 		}
+	} else {
+		f.warn("%s is a new key, which cannot read data that a host has already encrypted", f.files.path(KeyFile))
 	}
 	if !f.files.exists(KeyFile) {
 		f.files.put(KeyFile, content, secretMode)
 	}
 	for _, c := range configs {
-		if name := c.Text(keySetting); name != "" && name != config.FolderPrefix+KeyFile ||
-			!config.SameValue("data.key_command", c.Values["data.key_command"], nil) {
+		if name := c.Text(keySetting); name != "" && name != config.FolderPrefix+KeyFile || c.hasKeyCommand() {
 			return fmt.Errorf("%s already gets a key from elsewhere: in place of --encrypt, give all members its data.key_file or data.key_command", c.ID)
 		}
 		if file := memberPath(c.ID, KeyFile); !f.files.exists(file) {
@@ -290,10 +338,6 @@ func (f *Folder) encrypt(configs []*memberConfig) (err error) {
 		}
 		if keys.KeyID() == "" {
 			return fmt.Errorf("the key file of %s turns encryption off: run 'grove key rotate %s', and add --copy with that file", c.ID, f.files.path(KeyFile))
-		}
-		original, _ := f.files.read(KeyFile)
-		if kept, err := datakey.Parse(KeyFile, original); err != nil || !kept.HasKey(keys.KeyID()) {
-			f.warn("%s keeps its own key, which %s lacks: keep a copy of the member's file too", c.ID, f.files.path(KeyFile))
 		}
 	}
 	return nil

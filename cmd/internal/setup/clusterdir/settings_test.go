@@ -129,6 +129,7 @@ func TestBadChangesOfSettingsChangeNothing(t *testing.T) {
 		"log.levle (file patch.yaml)":     configure(Settings{}, "log: {levle: warn}"),
 		"log.level (file patch.yaml)":     configure(Settings{Names: []string{"lb"}}, "log: {level: loud}"),
 		"require_login has no value":      configure(Settings{}, "auth:\n  require_login:\n"),
+		"zookeeper.require has no value":  configure(Settings{}, `zookeeper.require: ""`),
 		"indented with a tab":             configure(Settings{}, "log:\n\tlevel: warn"),
 		"contradicts auth.require_login":  configure(Settings{RequireLogin: true}, "zookeeper.require: [digest]"),
 		"node.id differs":                 configure(Settings{}, "node.id: x"),
@@ -235,4 +236,78 @@ func TestMoveChangesEverySettingAndCertificate(t *testing.T) {
 	}
 	wantCertified(t, opts, "n1", "new.example.com", true)
 	wantCertified(t, opts, "n1", "10.0.0.1", false)
+}
+
+func wantWarning(t *testing.T, opts Options, want string, edit func(*Folder) error) {
+	t.Helper()
+	if got := warningsOf(t, opts, edit); !strings.Contains(got, want) || want == "" && got != "" {
+		t.Errorf("got the warnings %q, want %q", got, want)
+	}
+}
+
+func TestNoKeyAppearsOrDisappearsUnannounced(t *testing.T) {
+	opts := create(t, "a", "b")
+	copyKey := func(content []byte) func(*Folder) error {
+		return configure(Settings{Copy: []string{writeFile(t, Options{Dir: t.TempDir()}, KeyFile, string(content))}}, "")
+	}
+	wantWarning(t, opts, "data.key is a new key", configure(Settings{Encrypt: true}, ""))
+	wantWarning(t, opts, "", configure(Settings{Encrypt: true}, ""))
+	first := []byte(contents(t, opts.Dir)[KeyFile])
+	keys, _ := datakey.Parse(KeyFile, first)
+	rotated, _ := datakey.Rotate(KeyFile, first)
+	wantWarning(t, opts, "n2 keeps its own key", copyKey(rotated))
+	off, _ := datakey.TurnOff(KeyFile, rotated)
+	wantWarning(t, opts, "", copyKey(off))
+	wantWarning(t, opts, "n2 may lose the key "+keys.KeyID(), copyKey(datakey.Generate()))
+
+	opts = create(t, "a", "b")
+	wantWarning(t, opts, "", configure(Settings{}, "data.key_file: /etc/grove/data.key"))
+	wantWarning(t, opts, "key of its former data.key_file", configure(Settings{}, "data: {key_file: null, key_command: vault}"))
+	wantWarning(t, opts, "key of its former data.key_command", configure(Settings{}, "data.key_command: null"))
+}
+
+func TestNewMemberOfAClusterThatWasEncryptedOnItsHosts(t *testing.T) {
+	for _, name := range []string{KeyFile, "members/n2/" + KeyFile} {
+		opts := create(t, "a", "b")
+		writeFile(t, opts, name, string(datakey.Generate()))
+		wantRefusal(t, opts, name+", so n3 would store clear text", add("c", Joining{}))
+	}
+}
+
+func TestListThatLosesItems(t *testing.T) {
+	opts := create(t, "a", "b")
+	wantWarning(t, opts, "", configure(Settings{}, "auth.monitors: sasl:ann\nfrontends: [{name: x, command: x}]"))
+	wantWarning(t, opts, "auth.monitors of n2, which loses: sasl:ann", configure(Settings{}, "auth.monitors: [sasl:bob]"))
+	wantWarning(t, opts, "", configure(Settings{}, "auth.monitors: [sasl:ann, sasl:bob]\nfrontends: [{name: x, command: newer}]"))
+	wantWarning(t, opts, "frontends of n2, which loses: x", configure(Settings{}, "frontends: [{name: z, command: z}]"))
+}
+
+func TestMembersMustAgreeOnWhatExposesData(t *testing.T) {
+	for _, patch := range []string{"nats.url: nats://x:4222", "nats.details: true", "nats.kv: mirror", "nats.kv_path: /app",
+		"etcd.root: /keys", "frontends: [{name: x, command: x}]", "cluster.reconfig: false"} {
+		opts := create(t, "a", "b")
+		editFile(t, opts, ConfigPath("n2"), "auth:", patch+"\nauth:")
+		key, _, _ := strings.Cut(patch, ":")
+		wantRefusal(t, opts, "differ in "+key, add("c", Joining{}))
+	}
+}
+
+func TestConfigurationWithASecretIsPrivate(t *testing.T) {
+	wantPrivate := func(opts Options, id string) {
+		t.Helper()
+		if info, err := os.Stat(filepath.Join(opts.Dir, ConfigPath(id))); err != nil || info.Mode().Perm() != secretMode {
+			t.Errorf("others can read the configuration of %s: %v", id, err)
+		}
+	}
+	for _, patch := range []string{"data.key_command: vault --token secret", "auth.super: [sasl:root]"} {
+		opts := create(t, "a")
+		change(t, opts, configure(Settings{}, patch))
+		wantPrivate(opts, "n1")
+	}
+	opts := create(t, "a", "b")
+	if err := os.Chmod(filepath.Join(opts.Dir, ConfigPath("n2")), secretMode); err != nil {
+		t.Fatal(err)
+	}
+	change(t, opts, add("c", Joining{}))
+	wantPrivate(opts, "n3")
 }
