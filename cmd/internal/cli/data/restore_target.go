@@ -78,29 +78,38 @@ var (
 	errJoinsLater   = errors.New("needs no restore")
 )
 
-// chooseMembers returns the members of the new cluster. Every machine must get the same list, and settings do not follow
-// a change of the members, so it prefers the voters of the backup. Settings count if they give these voters new addresses.
-func (t *restoreTarget) chooseMembers(old cluster.ID, voters []cluster.Member) ([]cluster.Member, error) {
+// chooseMembers returns the members of the new cluster, and the list that the member is to ignore in its settings. Every
+// machine must get the same members, and no machine can tell whether its settings or the backup are newer. So the voters of
+// the backup count, unless the settings list a cluster at wholly new addresses. If the settings move only some voters, the
+// members try both addresses when they start.
+func (t *restoreTarget) chooseMembers(voters []cluster.Member) (members, ignored []cluster.Member, err error) {
 	named := func(list []cluster.Member, id string) int {
 		return slices.IndexFunc(list, func(m cluster.Member) bool { return m.ID == id })
 	}
-	same := len(voters) == len(t.members)
+	same, allMoved, reachable := len(voters) == len(t.members), true, 0
 	for _, voter := range voters {
 		same = same && named(t.members, voter.ID) >= 0
+		allMoved = allMoved && !slices.Contains(t.members, voter)
+		if slices.Contains(t.join, voter.Addr) {
+			reachable++
+		}
 	}
 	joined, isVoter := len(t.join) > 0, slices.Contains(voters, t.members[named(t.members, t.node)])
-	outdated := len(t.members) > 1 && (!same || old.Fits(cluster.NewID(t.members)))
 	switch {
-	case isVoter && (joined || outdated):
+	case !joined && (allMoved && (same || len(t.members) > 1) || len(voters) == 0):
+	case !joined && same:
 		t.members = voters
-	case !joined && (same || len(voters) == 0):
-	case named(voters, t.node) < 0 && slices.ContainsFunc(voters, func(m cluster.Member) bool { return slices.Contains(t.join, m.Addr) }):
-		return nil, fmt.Errorf("%s %w: it joins the voters of the backup when it starts. Restore %s first, and remove those that are gone "+
-			"with 'grove member remove'", t.node, errJoinsLater, joinMembers(voters))
+		return voters, nil, nil
+	case isVoter && (joined || len(t.members) > 1):
+		t.members = voters
+	case named(voters, t.node) < 0 && 2*reachable > len(voters):
+		return nil, nil, fmt.Errorf("%s %w: it joins the voters of the backup when they run, and a majority of them must be left. Restore %s "+
+			"first, and remove those that are gone with 'grove member remove'", t.node, errJoinsLater, joinMembers(voters))
 	default:
-		return nil, fmt.Errorf("%w: give the same list on each machine, such as --members %s", errOtherMembers, joinMembers(voters))
+		return nil, nil, fmt.Errorf("%w: give the same list of today's voters on each machine, also where a restore has succeeded. "+
+			"The settings have %s, and the backup has --members %s", errOtherMembers, joinMembers(t.members), joinMembers(voters))
 	}
-	return t.members, nil
+	return t.members, t.configured, nil
 }
 
 // joinMembers returns a value for --members.

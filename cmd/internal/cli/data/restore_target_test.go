@@ -8,6 +8,28 @@ import (
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
+func memberList(list string) (members []cluster.Member) {
+	for text := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
+		id, addr, _ := strings.Cut(text, "=")
+		members = append(members, cluster.Member{ID: id, Addr: addr})
+	}
+	return members
+}
+
+// n3 was rescued, and still has the founders' list. The others have joined it at new addresses.
+func TestAllMachinesRestoreTheSameMembers(t *testing.T) {
+	const voters = "n1=x:1,n2=y:1,n3=c:1"
+	for _, machine := range []restoreTarget{
+		{node: "n1", members: memberList("n1=x:1"), join: []string{"y:1", "c:1"}},
+		{node: "n2", members: memberList("n2=y:1"), join: []string{"x:1", "c:1"}},
+		{node: "n3", members: memberList("n1=a:1,n2=b:1,n3=c:1")},
+	} {
+		if members, _, err := machine.chooseMembers(memberList(voters)); joinMembers(members) != voters {
+			t.Errorf("%s restores for %v: %v", machine.node, members, err)
+		}
+	}
+}
+
 // The cluster began with n1, n2 and n3. Each case is a member's settings, and the voters of a backup.
 func TestMembersOfARestore(t *testing.T) {
 	const first, replaced, moved = "n1=a:1,n2=b:1,n3=c:1", "n1=a:1,n2=b:1,n4=d:1", "n1=a:1,n2=x:1,n3=c:1"
@@ -23,21 +45,16 @@ func TestMembersOfARestore(t *testing.T) {
 		{"the survivor of a rescue", "n3", first, "", "n3=c:1", "n3=c:1"},
 		{"another member has moved with cluster.join", "n1", first, "", moved, moved},
 		{"this member has moved with cluster.join", "n2", "n2=x:1", "a:1", moved, moved},
-		{"another member has moved since the backup", "n1", moved, "", first, moved},
-		{"this member has moved since the backup", "n2", moved, "", first, moved},
-		{"other names at other addresses", "n1", "n1=x:1,n2=y:1,n3=z:1", "", replaced, refused},
+		{"another member has moved since the backup", "n1", moved, "", first, first},
+		{"this member has moved since the backup", "n2", moved, "", first, first},
+		{"all members have moved since the backup", "n2", "n1=x:1,n2=y:1,n3=z:1", "", first, "n1=x:1,n2=y:1,n3=z:1"},
+		{"a newer member that knows only a minority of the voters", "n5", "n5=e:1", "a:1 d:1", first, refused},
+		{"other names at other addresses", "n1", "n1=x:1,n2=y:1,n3=z:1", "", replaced, "n1=x:1,n2=y:1,n3=z:1"},
 		{"a single server", "n1", "n1=a:1", "", first, refused},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			parse := func(list string) (members []cluster.Member) {
-				for text := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
-					id, addr, _ := strings.Cut(text, "=")
-					members = append(members, cluster.Member{ID: id, Addr: addr})
-				}
-				return members
-			}
-			target := restoreTarget{node: c.node, members: parse(c.settings), join: strings.Fields(c.join)}
-			members, err := target.chooseMembers(cluster.RandomID(cluster.NewID(parse(first))), parse(c.voters))
+			target := restoreTarget{node: c.node, members: memberList(c.settings), join: strings.Fields(c.join)}
+			members, _, err := target.chooseMembers(memberList(c.voters))
 			if got := joinMembers(members); got != c.want && !strings.HasPrefix(fmt.Sprint(err), c.want) {
 				t.Errorf("got %q and the error %v, want %q", got, err, c.want)
 			}

@@ -41,8 +41,7 @@ type Reached struct {
 	Nodes    int64     `json:"nodes"`
 	Warnings []string  `json:"warnings,omitempty"` // about damage in the backup
 
-	cluster cluster.ID       // the old cluster; 0 if the backup does not name it
-	voters  []cluster.Member // of the old cluster
+	voters []cluster.Member // of the old cluster
 
 	base    int    // number of the base in a series; 0 for a file
 	index   uint64 // of the last entry that counts

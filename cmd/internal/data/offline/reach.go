@@ -3,11 +3,9 @@ package offline
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -83,8 +81,7 @@ type replay struct {
 // run applies the state of a point, and its entries up to the moment.
 func (r *replay) run(p point) error {
 	r.state = core.NewDetached()
-	id, _ := strconv.ParseUint(p.about().Cluster, 16, 64)
-	defer func() { r.reached.cluster, r.reached.voters = cluster.ID(id), r.state.Voters() }()
+	defer func() { r.reached.voters = r.state.Voters() }()
 	if err := loadSnapshot(p, r.state); err != nil {
 		return inFile(r.name, err)
 	}

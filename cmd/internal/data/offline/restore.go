@@ -20,7 +20,7 @@ func (s Source) Restore(dir, node string, members []cluster.Member) error {
 	if s.ChooseMembers != nil {
 		reached, err := s.reach(Moment{})
 		if err == nil {
-			members, err = s.ChooseMembers(reached.cluster, reached.voters)
+			members, s.Configured, err = s.ChooseMembers(reached.voters)
 		}
 		if err != nil {
 			return err
@@ -38,7 +38,7 @@ func (s Source) RestoreAt(until Moment, dir, node string, members []cluster.Memb
 		return reached, err
 	}
 	if s.ChooseMembers != nil {
-		if members, err = s.ChooseMembers(reached.cluster, reached.voters); err != nil {
+		if members, s.Configured, err = s.ChooseMembers(reached.voters); err != nil {
 			return reached, err
 		}
 	}

@@ -97,7 +97,14 @@ func (f *Folder) inheritValue(c *memberConfig, key string, models []*memberConfi
 
 // inheritFiles copies the files that the value of a key names in the models' directories.
 func (f *Folder) inheritFiles(c *memberConfig, key string, models []*memberConfig) error {
-	for _, name := range namedFiles(c.Values[key]) {
+	names, advice := namedFiles(c.Values[key]), differenceAdvice
+	if key == keySetting {
+		advice = "each member needs its key for its data, so choose a member with --like"
+		if name := path.Base(c.Text(key)); path.IsAbs(c.Text(key)) && f.files.exists(memberPath(models[0].ID, name)) {
+			names = []string{name} // the operator installs the directory at that path
+		}
+	}
+	for _, name := range names {
 		if slices.Contains(outputKeys, key) || slices.Contains(generatedFiles, name) || !fs.ValidPath(name) {
 			continue
 		}
@@ -114,7 +121,7 @@ func (f *Folder) inheritFiles(c *memberConfig, key string, models []*memberConfi
 				source, first = model, content
 			} else if !bytes.Equal(first, content) {
 				if protecting.MatchString(key) && !slices.Contains(hostFileKeys, key) {
-					return fmt.Errorf("the members differ in %s: %s and %s have different files %s; %s", key, source.ID, model.ID, name, differenceAdvice)
+					return fmt.Errorf("the members differ in %s: %s and %s have different files %s; %s", key, source.ID, model.ID, name, advice)
 				}
 				source = nil
 				break

@@ -274,6 +274,15 @@ func TestNewMemberOfAClusterThatWasEncryptedOnItsHosts(t *testing.T) {
 	}
 }
 
+func TestNewMemberGetsAKeyThatHasAnAbsolutePath(t *testing.T) {
+	opts, key := create(t, "a"), string(datakey.Generate())
+	writeFile(t, opts, "members/n1/"+KeyFile, key)
+	change(t, opts, configure(Settings{}, "data.key_file: /etc/grove/data.key"))
+	if change(t, opts, add("b", Joining{})); contents(t, opts.Dir)["members/n2/"+KeyFile] != key {
+		t.Error("n2 lacks the key")
+	}
+}
+
 func TestListThatLosesItems(t *testing.T) {
 	opts := create(t, "a", "b")
 	wantWarning(t, opts, "", configure(Settings{}, "auth.monitors: sasl:ann\nfrontends: [{name: x, command: x}]"))
