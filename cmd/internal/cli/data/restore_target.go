@@ -80,7 +80,7 @@ var (
 
 // chooseMembers returns the members of the new cluster, and the list that the member is to ignore in its settings. Every
 // machine must get the same members, and no machine can tell whether its settings or the backup are newer. So the voters of
-// the backup count, unless the settings list a cluster at wholly new addresses. If the settings move only some voters, the
+// the backup count, unless the settings list as many members, all at new addresses. If only some voters have moved, the
 // members try both addresses when they start.
 func (t *restoreTarget) chooseMembers(voters []cluster.Member) (members, ignored []cluster.Member, err error) {
 	named := func(list []cluster.Member, id string) int {
@@ -96,7 +96,7 @@ func (t *restoreTarget) chooseMembers(voters []cluster.Member) (members, ignored
 	}
 	joined, isVoter := len(t.join) > 0, slices.Contains(voters, t.members[named(t.members, t.node)])
 	switch {
-	case !joined && (allMoved && (same || len(t.members) > 1) || len(voters) == 0):
+	case !joined && (allMoved && (same || len(voters) > 1 && len(voters) == len(t.members)) || len(voters) == 0):
 	case !joined && same:
 		t.members = voters
 		return voters, nil, nil

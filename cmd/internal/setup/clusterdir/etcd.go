@@ -44,7 +44,7 @@ func (f *Folder) AddEtcdClient(name string) error {
 		return err
 	}
 	if !f.members.hasEtcd() {
-		return errors.New("the members have no port for etcd's clients, because 'grove init' ran without --etcd")
+		return errors.New("'grove init' ran without --etcd, so it keeps no list of etcd's clients: leave out --etcd, and use etcd.clients_file")
 	}
 	if !f.etcd.has(name) {
 		f.etcd = f.etcd.with(name)
