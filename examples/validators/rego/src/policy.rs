@@ -95,7 +95,11 @@ impl Policy {
 
     fn evaluate(&mut self, input: &Value, rule: String) -> Result<Value> {
         self.engine.set_input(input.clone());
-        self.engine.eval_rule(rule).inspect_err(|_| self.engine = self.unused.clone())
+        let result = self.engine.eval_rule(rule);
+        for line in self.engine.take_prints().unwrap_or_default() {
+            grove_guest::log(line.split_once(": ").map_or(line.as_str(), |(_place, text)| text));
+        }
+        result.inspect_err(|_| self.engine = self.unused.clone())
     }
 }
 
@@ -125,6 +129,7 @@ fn new_engine(modules: &[Ref<Module>], checks: &[Check], data: Value) -> Result<
     let mut engine = Engine::new();
     engine.add_data(data)?;
     engine.set_strict_builtin_errors(false);
+    engine.set_gather_prints(true);
     // The parser has applied the limits to the text that the author wrote.
     let (max_col, max_file_bytes, max_lines) = (NonZeroU32::MAX, NonZeroUsize::MAX, NonZeroUsize::MAX);
     engine.set_policy_length_config(PolicyLengthConfig { max_col, max_file_bytes, max_lines });
