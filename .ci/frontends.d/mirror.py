@@ -14,7 +14,9 @@ class Mirror(grove.Frontend):  # type: ignore[misc]
     def serve(self, host: Any, stop: threading.Event) -> None:
         starts = 0
         for update in host.mirror("/conform", stop, reader=[]):
-            starts += update.fresh
+            fresh, _, _ = update  # as a program for release 0.8.0 may
+            assert update.zxid > 0 and update.age() < 600, (update.zxid, update.age())
+            starts += fresh
             nodes = " ".join(f"{path}={data[:8].decode()}" for path, data in sorted(update.nodes.items()))
             logging.getLogger(__name__).info("copy %d: <%s>", starts, nodes)
 

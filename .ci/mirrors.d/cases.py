@@ -28,6 +28,12 @@ def message(kind: str, path: str = "/app/a", body: bytes = b"", zxid: int = ZXID
     return headers | dict([header.split(": ")] if header else []), body
 
 
+def part(index: int, size: int, path: str = "/app/a", zxid: int = ZXID + 1) -> Message:
+    """Return a change of a transaction. No update may show the data half, which all but the last two changes write."""
+    headers, body = message("changed", path, b"half" if path == "/app/a" and index + 2 < size else b"whole", zxid)
+    return headers | {"Grove-Idx": str(index), "Grove-Txn-Size": str(size)}, body
+
+
 FIRST = ("fresh", {"/app": b"snapshot 1", "/app/a": b"\xff\x00"})
 SECOND = ("fresh", {"/app": b"snapshot 2", "/app/a": b"\xff\x00"})
 END = ("created", "/app/end", b"")  # follows the messages of each case
@@ -57,6 +63,7 @@ def applied(name: str, *changes: tuple[str, str, bytes]) -> Case:
 
 
 ACCOUNT, STREAM = ("account",), ("stream",)
+HALF, WHOLE = ("changed", "/app/a", b"half"), ("changed", "/app/a", b"whole")
 CASES = [
     applied("changes in order", ("created", "/app/b", b"1"), ("changed", "/app/b", b"2"), ("deleted", "/app/a", b"")),
     applied("the root changes", ("changed", "/app", b"new")),
@@ -64,6 +71,9 @@ CASES = [
     applied("binary data", ("changed", "/app/a", bytes(range(256)))),
     applied("text stays text", ("changed", "/app/a", '\ufeff{"zxid":7,"茶":1}'.encode())),
     applied("several batches", *(("changed", "/app/a", b"%d" % i) for i in range(1100))),
+    Case("a large transaction", [FIRST, *[HALF] * 1098, WHOLE, WHOLE, END], [part(i, 1100) for i in range(1100)]),
+    Case("a transaction that pauses, and ends elsewhere", [FIRST, HALF, WHOLE], fault="pause"),
+    Case("a transaction that a gap ends", RELOADED, [*(part(i, 1100) for i in range(600)), message("gap", "")]),
     Case("a change that the snapshot has", IGNORED, [message("deleted", zxid=ZXID)]),
     Case("a sibling with the same prefix", IGNORED, [message("created", "/apple")]),
     Case("an ACL elsewhere", IGNORED, [message("acl", "/other")]),
@@ -107,12 +117,13 @@ class Grove:
         for subject, callback in (("snapshot", self.first_page), ("page", self.last_page), ("follow", self.follow)):
             await self.connection.subscribe(f"{self.service}.{subject}", cb=callback)
         if self.mode == "stream":
-            await self.js.add_stream(name=self.service, subjects=[f"{self.service}.change"], storage="memory")
+            subjects = [f"{self.service}.change", f"{self.service}.other"]  # a mirror's filter hides the second
+            await self.js.add_stream(name=self.service, subjects=subjects, storage="memory")
 
-    async def send(self, *messages: Message) -> None:
+    async def send(self, *messages: Message, subject: str = "change") -> None:
         for headers, body in messages:
             if self.mode == "stream":
-                await self.js.publish(f"{self.service}.change", body, headers=headers)
+                await self.js.publish(f"{self.service}.{subject}", body, headers=headers)
             self.messages.append((headers, body))
 
     async def reply(self, request: Any, body: dict[str, Any] | bytes) -> None:
@@ -127,7 +138,7 @@ class Grove:
     async def last_page(self, request: Any) -> None:
         page: dict[str, Any] = {"zxid": ZXID, "nodes": [{"path": "/app/a", "data_base64": "/wA="}]}
         if self.mode == "account":
-            page["follow"] = {"after": str(len(self.messages))}
+            page["follow"] = {"after": self.after(len(self.messages))}
         else:
             page |= {"stream": self.service, "subjects": [f"{self.service}.change"], "sequence": len(self.messages) + 1}
         if self.snapshots == 1 and self.case.fault == "purge":  # before the mirror can read the message
@@ -139,13 +150,26 @@ class Grove:
     async def follow(self, request: Any) -> None:
         self.follows += 1
         messages = []
-        for headers, body in self.messages[int(json.loads(request.data)["after"]) :]:
+        first = int(json.loads(request.data)["after"].split("-")[-1])
+        for headers, body in self.messages[first : first + 500]:
             try:
                 messages.append({"headers": headers, "body": body.decode()})
             except UnicodeDecodeError:
                 messages.append({"headers": headers, "body_base64": base64.b64encode(body).decode()})
         planned = self.case.follow if self.follows == 1 else None
-        await self.reply(request, planned or {"after": str(len(self.messages)), "messages": messages})
+        await self.reply(request, planned or {"after": self.after(first + len(messages)), "messages": messages})
+
+    def after(self, count: int) -> str:
+        """Return the position after some messages. It begins with the zxid inside a transaction, and ends with the count."""
+        headers = self.messages[count - 1][0] if count else {}
+        inside = int(headers.get("Grove-Idx", 0)) + 1 < int(headers.get("Grove-Txn-Size", 0))
+        return f"{headers['Grove-Zxid']}-0-{count}" if inside else str(count)
+
+    async def pause(self) -> None:
+        await self.send(part(0, 3))
+        await asyncio.sleep(3)  # longer than a mirror collects messages
+        await self.send(part(1, 3))
+        await self.send(part(2, 3, "/other"), subject="other")
 
     async def consumer(self) -> str:
         """Wait for the mirror's consumer, and return its name."""
@@ -174,7 +198,7 @@ class Grove:
     async def stop(self) -> None:
         await self.send(message("created", "/app/stop"))
 
-    def record(self, kind: str, changes: Any = (), nodes: Any = None) -> None:
+    def record(self, kind: str, changes: Any = (), nodes: Any = None, zxid: str = "", age: float = 0) -> None:
         """Add the events in a line of the program. An update's nodes must be the result of its changes."""
         if kind == "fresh":
             self.nodes = {}
@@ -188,6 +212,10 @@ class Grove:
             self.events.append((kind, dict(self.nodes)) if kind == "fresh" else (kind,))
         if nodes is not None and nodes != {path: data.hex() for path, data in self.nodes.items()}:
             self.events.append(("wrong nodes", nodes))
+        if self.nodes.get("/app/a") == b"half":
+            self.events.append(("a part of a transaction",))
+        if nodes is not None and (int(zxid) != ZXID + (kind == "update") or not 0 < age < TIMEOUT):
+            self.events.append(("wrong zxid or age", zxid, age))
 
     def decided(self) -> bool:
         return len(self.events) >= len(self.case.events) or self.events != self.case.events[: len(self.events)]

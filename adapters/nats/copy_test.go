@@ -14,6 +14,7 @@ import (
 
 	client "github.com/nats-io/nats.go"
 
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
@@ -297,4 +298,121 @@ func TestCopyRequestsThatFail(t *testing.T) {
 			}
 		}
 	})
+}
+
+// setAll writes one value of some bytes to many nodes, in one transaction that ends outside /open/in and /red/in.
+func (o *teams) setAll(root string, nodes, bytes int, value string) {
+	ops := make([]sdk.Op, nodes+1)
+	for i := range ops {
+		ops[i] = sdk.Op{Kind: sdk.OpPut, Path: fmt.Sprint(root, "/in/", i), Data: []byte(strings.Repeat(value, bytes))}
+	}
+	ops[nodes].Path = root + "/out"
+	o.super.do(sdk.Op{Kind: sdk.OpMulti, Ops: ops})
+}
+
+// firstBytes returns the different first bytes of the nodes' data.
+func firstBytes(nodes map[string][]byte) string {
+	found := map[string]bool{}
+	for _, data := range nodes {
+		found[fmt.Sprintf("%.1s", data)] = true
+	}
+	return strings.Join(slices.Sorted(maps.Keys(found)), "")
+}
+
+// The program is busy during some transactions. Those of the shared stream take several batches, and its filters hide their
+// ends. JSON makes those of the account larger than any reply.
+func TestCopyShowsWholeTransactions(t *testing.T) {
+	for login, root := range map[string]string{"ann": "/red", "cat": "/open"} {
+		natstest.Run(t, func(t *testing.T) {
+			o := openTeams(t, map[string]any{"users": []string{"cat:" + password}})
+			o.write("/open", "")
+			o.setAll(root, 600, 1, "\x01")
+			var latest atomic.Pointer[mirror.Update]
+			ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+			defer stop()
+			err := mirror.Keep(ctx, natsmirror.Source(o.connect(login), ""), root+"/in", func(u mirror.Update) error {
+				got, former := firstBytes(u.Nodes), latest.Swap(&u)
+				switch {
+				case len(got) != 1:
+					return fmt.Errorf("an update mixes the values %q", got)
+				case former == nil:
+					o.setAll(root, 600, 1400, "\x02")
+					o.setAll(root, 600, 1, "\x03")
+				case u.Fresh || u.Zxid <= former.Zxid:
+					return fmt.Errorf("zxid %d follows %d, and fresh is %v", u.Zxid, former.Zxid, u.Fresh)
+				case got == "\x03":
+					stop()
+				}
+				return nil
+			})
+			if !errors.Is(err, context.Canceled) {
+				t.Errorf("%s: %v", login, err)
+			}
+		})
+	}
+}
+
+// The libraries of release 0.8.0 show each reply as one update.
+func TestReplyToACopyEndsWithATransaction(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		o.setAll("/red", 10, 1, "0")
+		conn := o.connect("ann")
+		request := continuation(t, conn, "/red/in")
+		for _, bytes := range []int{20_000, 20_000, 20_000, 80_000} {
+			o.setAll("/red", 10, bytes, "1")
+		}
+		after := ""
+		for i, want := range []int{20, 10, 10} {
+			p := follow(t, conn, "%s%s}", request, after)
+			if len(p.Messages) != want || p.Current != (i == 2) {
+				t.Fatalf("reply %d has %d messages, want %d; current is %v", i, len(p.Messages), want, p.Current)
+			}
+			after = fmt.Sprintf(`,"after":%q`, p.After)
+		}
+	})
+}
+
+// The new ACL hides the node's earlier changes too, so the first reply would have a transaction without that node.
+func TestCopyThatIsBehindAnACLGetsAGap(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		o.setAll("/red", 10, 1, "0")
+		conn := o.connect("ann")
+		request := continuation(t, conn, "/red/in")
+		o.setAll("/red", 10, 50_000, "1")
+		o.setAll("/red", 10, 50_000, "2")
+		o.super.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/red/in/0", ACL: forStranger})
+		if p := follow(t, conn, "%s}", request); len(p.Messages) != 1 || p.Messages[0].Subject != "grove.gap" {
+			t.Errorf("the reply has %d messages", len(p.Messages))
+		}
+	})
+}
+
+func TestCopyAgesOnlyInAnOutage(t *testing.T) {
+	for _, login := range []string{"ann", "cat"} {
+		natstest.Run(t, func(t *testing.T) {
+			o := openTeams(t, map[string]any{"users": []string{"cat:" + password}})
+			var latest atomic.Pointer[mirror.Update]
+			source := natsmirror.Source(o.connect(login), "")
+			keepSource(t, func(ctx context.Context, root string, send func(mirror.Update) error) error {
+				return source(ctx, root, func(u mirror.Update) error { latest.Store(&u); return send(u) })
+			}, "/open").shows("")
+			for _, busy := range []bool{false, true} {
+				for range 40 {
+					if sleep.For(t.Context(), 250*time.Millisecond); busy {
+						o.write("/open", "1")
+					}
+				}
+				if age := time.Since(latest.Load().AsOf()); age > 3*time.Second {
+					t.Errorf("%s: the age is %v; busy is %v", login, age, busy)
+				}
+			}
+			o.adapter.stop()
+			sleep.For(t.Context(), time.Minute)
+			if age := time.Since(latest.Load().AsOf()); age < time.Minute {
+				t.Errorf("%s: after a minute without NATS, the age is %v", login, age)
+			}
+		})
+	}
 }

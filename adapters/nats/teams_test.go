@@ -135,6 +135,7 @@ func hears(t *testing.T, who string, sub *client.Subscription, want ...string) {
 
 // changePage is a reply to a request to follow.
 type changePage struct {
+	Current  bool
 	After    string
 	Messages []struct {
 		Subject, Body string

@@ -48,6 +48,7 @@ type Cache struct {
 	asOf     time.Time                  // of nodes while working
 	moved    chan struct{}              // closed, and made anew, when a step ends
 	steps    int                        // that have ended
+	state    *CacheState                // of nodes
 	err      error
 	listener []*Changes
 }
@@ -75,6 +76,7 @@ func (c *Client) startCache(root string, inherited map[string]Node) *Cache {
 		client: c, root: root, stop: stop, done: make(chan struct{}), ready: make(chan struct{}), inherited: inherited,
 		nodes: map[string]Node{}, names: map[string]map[string]bool{}, working: true, moved: make(chan struct{}),
 	}
+	k.state = &CacheState{cache: k}
 	go k.run(ctx)
 	return k
 }
@@ -235,7 +237,11 @@ func (k *Cache) show(step *cacheStep, upTo time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	changes := k.removeGone(step.read)
-	k.tell(append(changes, k.putFound(step.read)...))
+	changes = append(changes, k.putFound(step.read)...)
+	if len(changes) > 0 || k.steps == 0 {
+		k.state.asOf, k.state = k.asOf, &CacheState{Zxid: step.horizon, cache: k}
+	}
+	k.tell(changes)
 	if k.steps == 0 {
 		k.inherited = nil
 		close(k.ready)

@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -25,7 +27,45 @@ func (c Change) Path() string {
 
 // Changes tells one reader what changes in a cache.
 type Changes struct {
-	queue *queue[Change]
+	queue *queue[shownChange]
+	state atomic.Pointer[CacheState]
+}
+
+// shownChange is a change with the state to which it belongs.
+type shownChange struct {
+	Change
+	state *CacheState
+}
+
+// CacheState is a state that a cache has shown.
+type CacheState struct {
+	Zxid int64 // the cache has read the state at this zxid
+
+	cache *Cache
+	asOf  time.Time // is set when the cache shows another state; Cache.mu guards it
+}
+
+// AsOf works like [Cache.AsOf], and stands still once the cache shows another state.
+func (s *CacheState) AsOf() time.Time {
+	asOf := s.cache.AsOf()
+	s.cache.mu.RLock()
+	defer s.cache.mu.RUnlock()
+	if s.cache.state != s {
+		return s.asOf
+	}
+	return asOf
+}
+
+// State returns the state to which the last returned change belongs. Before that, it is the state in which the reader began.
+func (l *Changes) State() *CacheState { return l.state.Load() }
+
+// put queues changes that lead to a state.
+func (l *Changes) put(changes []Change, state *CacheState) {
+	shown := make([]shownChange, len(changes))
+	for i, c := range changes {
+		shown[i] = shownChange{c, state}
+	}
+	l.queue.putBatch(shown)
 }
 
 // Changes begins with everything that the cache has, as nodes that were created, parents first. Then it tells each change
@@ -50,8 +90,9 @@ func (k *Cache) SnapshotAndChanges() ([]Node, *Changes) {
 
 // listen returns a new reader that begins with some changes. The caller holds mu.
 func (k *Cache) listen(first []Change) *Changes {
-	l := &Changes{queue: newQueue[Change]()}
-	l.queue.putBatch(first)
+	l := &Changes{queue: newQueue[shownChange]()}
+	l.state.Store(k.state)
+	l.put(first, k.state)
 	if k.err != nil {
 		l.queue.end(k.err)
 		return l
@@ -62,12 +103,23 @@ func (k *Cache) listen(first []Change) *Changes {
 
 // Next waits for the next change. The error is ErrUnread if the program has not read in time, and that of Cache.Err when
 // the cache has ended.
-func (l *Changes) Next(ctx context.Context) (Change, error) { return l.queue.next(ctx) }
+func (l *Changes) Next(ctx context.Context) (Change, error) {
+	shown, err := l.queue.next(ctx)
+	if err == nil {
+		l.state.Store(shown.state)
+	}
+	return shown.Change, err
+}
 
 // NextBatch works like Next, and returns all changes that wait. They lead to a state that the cache has shown, so a reader
 // that applies them together shows no half of a multi either.
-func (l *Changes) NextBatch(ctx context.Context) ([]Change, error) {
-	return l.queue.take(ctx, math.MaxInt)
+func (l *Changes) NextBatch(ctx context.Context) (changes []Change, err error) {
+	batch, err := l.queue.take(ctx, math.MaxInt)
+	for _, shown := range batch {
+		changes = append(changes, shown.Change)
+		l.state.Store(shown.state)
+	}
+	return changes, err
 }
 
 // removeGone removes the nodes that a step has not found, or has found created again. It returns the changes, children
@@ -133,7 +185,7 @@ func (k *Cache) index(path string, there bool) {
 func (k *Cache) tell(changes []Change) {
 	kept := k.listener[:0]
 	for _, l := range k.listener {
-		l.queue.putBatch(changes)
+		l.put(changes, k.state)
 		if !l.queue.ended() {
 			kept = append(kept, l)
 		}

@@ -77,6 +77,7 @@ func sendCache(ctx context.Context, cache *client.Cache, update Update, send fun
 	defer changes.Close()
 	update.setNodes(nodes)
 	for {
+		update.setState(changes.State())
 		err := send(update)
 		if err != nil {
 			return err
@@ -88,6 +89,8 @@ func sendCache(ctx context.Context, cache *client.Cache, update Update, send fun
 		update.setChanges(batch)
 	}
 }
+
+func (u *Update) setState(state *client.CacheState) { u.Zxid, u.AsOf = state.Zxid, state.AsOf }
 
 // setNodes fills the first update of a cache.
 func (u *Update) setNodes(nodes []client.Node) {

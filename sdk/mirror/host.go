@@ -4,24 +4,33 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/mirror/internal/asof"
 )
 
 // batch is how many nodes or transactions one call reads.
 const batch = 256
 
-var errACL = errors.New("an ACL has changed, which may hide or reveal nodes")
+// confirmInterval is the time between two questions whether a copy is current.
+const confirmInterval = time.Second
+
+var (
+	errACL           = errors.New("an ACL has changed, which may hide or reveal nodes")
+	errNoRightsAfter = errors.New("the server cannot end a feed when the rights change")
+)
 
 // Host returns the source for a frontend's own copy, which ignores ACLs and spaces. Never pass that on to clients. The
 // frontend needs the grant feed for the subtree. Each update after the first is one transaction.
 func Host(host sdk.Host) Source {
-	return reader{snapshot: sdk.Complete(host).Snapshot, follow: host.Follow}.send
+	return reader{snapshot: sdk.Complete(host).Snapshot, follow: host.Follow, status: host.Status}.send
 }
 
 // HostAs works like [Host], and leaves out the nodes that a client with these identities may not read. The change of an
-// ACL, of a space or of the client's roles starts the copy again. The frontend needs the grant feed here too.
+// ACL, space or role that concerns the subtree starts the copy again. The frontend needs the grant feed here too.
 func HostAs(host sdk.Host, who []sdk.Identity) Source {
 	complete := sdk.Complete(host)
 	source := reader{
@@ -31,35 +40,55 @@ func HostAs(host sdk.Host, who []sdk.Identity) Source {
 		follow: func(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
 			return complete.FollowAs(ctx, who, want)
 		},
+		status:   host.Status,
 		obeysACL: true,
-	}.send
-	return untilRightsChange(complete, who, source)
+	}
+	older := untilRightsChange(complete, who, source.send)
+	source.obeysRights = true
+	return func(ctx context.Context, root string, send func(Update) error) error {
+		err := source.send(ctx, root, send)
+		if errors.Is(err, errNoRightsAfter) {
+			return older(ctx, root, send)
+		}
+		return err
+	}
 }
 
 // reader reads a subtree from a host.
 type reader struct {
 	snapshot func(context.Context, string) (sdk.Snapshot, error)
 	follow   func(context.Context, sdk.Following) (sdk.Feed, error)
-	obeysACL bool
+	status   func(context.Context) (sdk.Status, error)
+
+	obeysACL, obeysRights bool
+}
+
+// progress says how far a copy has come.
+type progress struct {
+	want  sdk.Following // of the next feed
+	clock asof.Clock
+	asked time.Time // when the copy has last asked for the end of the change log
+	last  int64     // that end; negative if the member did not serve
 }
 
 // send is a Source. A feed that is only interrupted continues without a new snapshot.
 func (r reader) send(ctx context.Context, root string, send func(Update) error) error {
+	p := &progress{asked: time.Now()}
 	nodes, zxid, err := r.load(ctx, root)
 	if err != nil {
 		return err
 	}
-	if err := send(Update{Fresh: true, Changes: nodes}); err != nil {
+	if err := send(Update{Fresh: true, Changes: nodes, Zxid: zxid, AsOf: p.clock.Next(p.asked)}); err != nil {
 		return err
 	}
-	want := sdk.Following{From: zxid}
+	p.want.From = zxid
 	pattern := sdk.JoinPath(root, "**")
 	if _, err := sdk.ParseGlob(pattern); err == nil && !strings.Contains(root, "*") {
-		want.Paths = []string{pattern}
+		p.want.Paths = []string{pattern}
 	}
 	for {
 		var failed error
-		err := r.read(ctx, root, &want, func(u Update) error { failed = send(u); return failed })
+		err := r.read(ctx, root, p, func(u Update) error { failed = send(u); return failed })
 		interrupted := errors.Is(err, sdk.ErrNotServing) || errors.Is(err, sdk.ErrSessionClosed)
 		if failed != nil || !interrupted || final(err) || ctx.Err() != nil {
 			return err
@@ -86,41 +115,84 @@ func (r reader) load(ctx context.Context, root string) (nodes []sdk.Change, zxid
 	return nodes, snapshot.Zxid(), nil
 }
 
-// read sends the transactions of one feed, and advances want.From.
-func (r reader) read(ctx context.Context, root string, want *sdk.Following, send func(Update) error) error {
-	feed, err := r.follow(ctx, *want)
-	if err != nil {
+// read sends the transactions of one feed, and advances p.
+func (r reader) read(ctx context.Context, root string, p *progress, send func(Update) error) error {
+	if r.obeysRights {
+		p.want.RightsAfter = new(p.want.From)
+	}
+	feed, err := r.follow(ctx, p.want)
+	if r.obeysRights && errors.Is(err, sdk.CodeUnimplemented) {
+		return errNoRightsAfter
+	} else if err != nil {
 		return err
 	}
 	defer feed.Close()
 	for page := make([]sdk.Transaction, batch); ; {
-		n, ended := feed.Next(ctx, page)
-		for _, txn := range page[:n] {
-			changes, err := r.pick(root, txn.Changes)
-			if len(changes) > 0 {
-				err = send(Update{Changes: changes})
-			}
-			if err != nil {
-				return err
-			}
-			want.From = txn.Zxid
+		r.confirm(ctx, p)
+		waiting, stop := context.WithTimeout(ctx, confirmInterval)
+		n, ended := feed.Next(waiting, page)
+		stop()
+		if err := r.checkACLs(ctx, root, p.want.Paths, page[:n]); err != nil {
+			return err
 		}
-		if ended != nil {
+		for _, txn := range page[:n] {
+			changes := slices.DeleteFunc(slices.Clone(txn.Changes), func(c sdk.Change) bool {
+				return c.Kind == sdk.ACLChanged || !sdk.Below(c.Path, root)
+			})
+			if len(changes) > 0 {
+				if err := send(Update{Changes: changes, Zxid: txn.Zxid, AsOf: p.clock.Next(time.Time{})}); err != nil {
+					return err
+				}
+			}
+			p.want.From = txn.Zxid
+		}
+		if ended != nil && (ctx.Err() != nil || !errors.Is(ended, context.DeadlineExceeded)) {
 			return ended
 		}
 	}
 }
 
-// pick returns the changes that concern the copy, or an error if it needs a new snapshot.
-func (r reader) pick(root string, all []sdk.Change) (changes []sdk.Change, err error) {
-	for _, c := range all {
-		switch {
-		case !sdk.Below(c.Path, root):
-		case c.Kind != sdk.ACLChanged:
-			changes = append(changes, c)
-		case r.obeysACL:
-			return nil, errACL
+// confirm asks for the end of the change log once in each interval, and confirms the copy when it has come so far.
+func (r reader) confirm(ctx context.Context, p *progress) {
+	if now := time.Now(); p.want.From >= p.last && now.Sub(p.asked) >= confirmInterval {
+		p.asked, p.last = now, -1
+		if status, err := r.status(ctx); err == nil && status.Serving {
+			p.last = status.Last
 		}
 	}
-	return changes, nil
+	if p.last >= 0 && p.want.From >= p.last {
+		p.clock.Confirm(p.asked)
+	}
+}
+
+// checkACLs returns errACL if a client's copy needs a new snapshot instead of a page of transactions. It also looks at the
+// changes after the page, because an ACL hides the earlier changes of its node too.
+func (r reader) checkACLs(ctx context.Context, root string, paths []string, page []sdk.Transaction) error {
+	hasChanges := func(txn sdk.Transaction) bool { return len(txn.Changes) > 0 }
+	hasACL := func(txn sdk.Transaction) bool {
+		return slices.ContainsFunc(txn.Changes, func(c sdk.Change) bool { return c.Kind == sdk.ACLChanged && sdk.Below(c.Path, root) })
+	}
+	if !r.obeysACL || !slices.ContainsFunc(page, hasChanges) {
+		return nil
+	}
+	if slices.ContainsFunc(page, hasACL) {
+		return errACL
+	}
+	want := sdk.Following{From: page[len(page)-1].Zxid, Paths: paths, Kinds: []sdk.ChangeKind{sdk.ACLChanged}}
+	status, err := r.status(ctx)
+	if err != nil || status.Last <= want.From {
+		return err
+	}
+	feed, err := r.follow(ctx, want)
+	if err != nil {
+		return err
+	}
+	defer feed.Close()
+	for later := make([]sdk.Transaction, 1); err == nil && later[0].Zxid < status.Last; {
+		_, err = feed.Next(ctx, later)
+		if hasACL(later[0]) {
+			return errACL
+		}
+	}
+	return err
 }

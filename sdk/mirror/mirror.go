@@ -20,7 +20,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// Update is one step of a copy.
+// Update is one step of a copy. It leads to a state that the readable nodes have had, and never into a transaction.
 type Update struct {
 	// Fresh says that the copy has started again, as it does at first. Changes then creates every node that exists.
 	// Drop all that you have derived from earlier updates, because nodes may have vanished without a change.
@@ -30,6 +30,11 @@ type Update struct {
 	// Nodes has the data of the whole copy after the changes, by path. Do not change it. The next update changes it, so
 	// give other goroutines a clone.
 	Nodes map[string][]byte
+	// Zxid says that the copy shows the subtree as it was after this transaction.
+	Zxid int64
+	// AsOf returns the last time at which the server has confirmed this update as current. That time advances until the next
+	// update, and stands still in an outage. Any goroutine may call AsOf. It returns the zero time if the source cannot tell.
+	AsOf func() time.Time
 	// Version is a zxid up to which the copy has every change, or 0 without [Sessions.Versions]. Two copies of the same
 	// nodes can have different versions. It never falls within a session.
 	Version int64
@@ -61,6 +66,9 @@ func Keep(ctx context.Context, source Source, root string, use func(Update) erro
 		err := source(ctx, root, func(u Update) error {
 			nodes = apply(nodes, u)
 			u.Nodes = nodes
+			if u.AsOf == nil {
+				u.AsOf = func() time.Time { return time.Time{} }
+			}
 			failed = use(u)
 			return failed
 		})

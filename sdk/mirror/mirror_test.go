@@ -31,6 +31,7 @@ type story struct {
 	mu      sync.Mutex        // guards the fields below
 	derived map[string]string // built from the changes alone
 	starts  int
+	updates []mirror.Update
 }
 
 func play(t *testing.T, tell func(*story)) {
@@ -57,6 +58,7 @@ func (s *story) keep(source mirror.Source, root string) {
 func (s *story) use(u mirror.Update) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.updates = append(s.updates, u)
 	if u.Fresh {
 		s.derived = map[string]string{}
 		s.starts++
@@ -257,5 +259,90 @@ func TestVersionCoversEachWriteOfTheSubtree(t *testing.T) {
 		if u := latest(); u.Version != before.Version {
 			s.Errorf("a write elsewhere has caused an update: version %d after %d", u.Version, before.Version)
 		}
+	})
+}
+
+// update returns one of the updates so far. The last has the index -1.
+func (s *story) update(index int) mirror.Update {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.updates[(len(s.updates)+index)%len(s.updates)]
+}
+
+func TestUpdateHasItsZxidAndAge(t *testing.T) {
+	for name, source := range map[string]func(*story) mirror.Source{
+		"host":    func(s *story) mirror.Source { return mirror.Host(s.faults) },
+		"host as": func(s *story) mirror.Source { return mirror.HostAs(s.faults, nil) },
+		"client":  func(s *story) mirror.Source { return mirror.Client(s.server.Config("site")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			play(t, func(s *story) {
+				s.put("/app/a", "1")
+				s.keep(source(s), "/app")
+				s.expect(1, "/app= /app/a=1")
+				s.remove("/app/a")
+				status, _ := s.server.Host().Status(s.Context())
+				s.expect(1, "/app=")
+				s.put("/other", "")
+				s.settle()
+				first, last := s.update(0), s.update(-1)
+				if first.Zxid == 0 || first.Zxid >= last.Zxid || last.Zxid != status.Last {
+					s.Errorf("the zxids are %d and %d, and the deletion has %d", first.Zxid, last.Zxid, status.Last)
+				}
+				if old, age := time.Since(first.AsOf()), time.Since(last.AsOf()); old < 2*time.Minute || old > 130*time.Second || age > 10*time.Second {
+					s.Errorf("the ages are %v and %v", old, age)
+				}
+				s.server.Cut("site")
+				defer s.server.Heal("site")
+				defer s.faults.ChangeLeader()()
+				s.settle()
+				if age := time.Since(last.AsOf()); age < time.Minute {
+					s.Errorf("after an outage of a minute, the age is %v", age)
+				}
+			})
+		})
+	}
+}
+
+// An ACL and a space also hide the earlier changes of a node. A copy must not show the rest of their transactions.
+func TestCopyOfClientShowsNoTransactionWithoutAHiddenNode(t *testing.T) {
+	closed := []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: sdk.SchemeDigest, ID: "ann:hash"}}}
+	for name, hide := range map[string]func(*story){
+		"acl":   func(s *story) { s.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/app/a", ACL: closed, Version: sdk.AnyVersion}) },
+		"space": func(s *story) { s.manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/app/a"}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			play(t, func(s *story) {
+				s.put("/app/a", "")
+				resume := make(chan struct{})
+				s.keep(func(ctx context.Context, root string, send func(mirror.Update) error) error {
+					return mirror.HostAs(s.faults, nil)(ctx, root, func(u mirror.Update) error {
+						if <-resume; !u.Fresh {
+							return send(mirror.Update{Changes: []sdk.Change{{Kind: sdk.Changed, Path: "/a part of a transaction"}}})
+						}
+						return send(u)
+					})
+				}, "/app")
+				s.settle()
+				for range 300 { // more than a page
+					s.do(sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpPut, Path: "/app/a"}, {Kind: sdk.OpPut, Path: "/app/b"}}})
+				}
+				hide(s)
+				close(resume)
+				s.expect(2, "/app= /app/b=")
+			})
+		})
+	}
+}
+
+func TestCopyOfClientIgnoresOtherSpaces(t *testing.T) {
+	play(t, func(s *story) {
+		s.put("/app", "1")
+		s.keep(mirror.HostAs(s.faults, nil), "/app")
+		s.expect(1, "/app=1")
+		s.manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/team"})
+		s.expect(1, "/app=1")
+		s.manage(access.Request{Do: access.RemoveSpace, Name: "team", Force: true})
+		s.expect(1, "/app=1")
 	})
 }

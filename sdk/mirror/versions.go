@@ -25,6 +25,7 @@ func sendVersions(ctx context.Context, cache *client.Cache, root string, update 
 	noWait, cancel := context.WithCancel(ctx)
 	cancel()
 	for {
+		update.setState(changes.State())
 		if err := send(update); err != nil {
 			return err
 		}

@@ -7,7 +7,7 @@ import { Buffer } from "node:buffer";
 import { unescape as unquote } from "node:querystring";
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** @import { Change, Connection } from "./types.js" */
+/** @import { Change, Connection, Update } from "./types.js" */
 /** @typedef {{ connection: Connection, root: string, service: string, signal: AbortSignal | undefined }} Source */
 /** @typedef {{ path: string, data?: string, data_base64?: string, data_truncated?: boolean }} PageNode */
 /**
@@ -20,17 +20,85 @@ import { setTimeout as sleep } from "node:timers/promises";
  * @property {string[]} [subjects]
  * @property {number} [sequence]
  */
-/** @typedef {{ after: string, messages: { headers: Record<string, string>, body?: string, body_base64?: string }[] }} Followed */
+/** @typedef {{ headers: Record<string, string>, body?: string, body_base64?: string }} FollowedMessage */
+/** @typedef {{ after: string, current?: boolean, messages: FollowedMessage[] }} Followed */
 
 // The times are in milliseconds.
 const timeout = 3000; // of a request
 const pollTime = 500; // the least time from a request that has brought nothing to the next one
 const resumeTime = 15_000; // for which a copy repeats a failed request before it starts again
 const finalCodes = [-6, -8, -102, -115, -124]; // another attempt would get these again
+const noMessage = 10037; // JetStream's code if no message matches, which is a valid answer
 const batchSize = 500; // messages of the shared stream
 
 export class Refused extends Error {
   name = "Refused";
+}
+
+/** The copy from one snapshot, and the changes that it does not show yet. */
+class Copy {
+  /** @type {{ zxid: bigint, change: Change }[]} */
+  held = [];
+  open = 0n; // the zxid of the transaction whose end has not been read, or 0
+  confirmed = { at: 0 }; // when the latest update was last confirmed as current
+
+  /**
+   * @param {string} root
+   * @param {{ start: Page, nodes: Map<string, Uint8Array> }} snapshot
+   */
+  constructor(root, { start, nodes }) {
+    this.root = root;
+    this.start = start;
+    this.nodes = nodes;
+  }
+
+  /**
+   * @param {Record<string, string>} headers
+   * @param {Buffer} body
+   */
+  hold(headers, body) {
+    for (const change of changesIn(this.root, this.start.zxid, headers, body)) this.held.push({ zxid: placeOf(headers).zxid, change });
+  }
+
+  /** Returns how many of the held changes belong to the open transaction. */
+  incomplete() {
+    return this.held.filter(({ zxid }) => zxid === this.open).length;
+  }
+
+  /**
+   * Applies the complete transactions, and returns their update if there are any.
+   * @param {number} began
+   * @param {boolean} current the copy then has all changes from before began
+   * @returns {Update[]}
+   */
+  release(began, current) {
+    const complete = this.held.splice(0, this.held.length - this.incomplete());
+    const changes = complete.map(({ change }) => change);
+    for (const { kind, path, data } of changes) {
+      if (kind === "deleted") this.nodes.delete(path);
+      else this.nodes.set(path, data);
+    }
+    const last = complete.at(-1);
+    const updates = last ? [this.update(false, changes, last.zxid, this.confirmed.at)] : [];
+    if (current) this.confirmed.at = began;
+    return updates;
+  }
+
+  /**
+   * Returns the next update. The age of the previous update grows from now on.
+   * @param {boolean} fresh
+   * @param {Change[]} changes
+   * @param {bigint} zxid
+   * @param {number} at
+   * @returns {Update}
+   */
+  update(fresh, changes, zxid, at) {
+    const confirmed = { at };
+    this.confirmed = confirmed;
+    const update = { fresh, changes, nodes: this.nodes, zxid, age: () => performance.now() - confirmed.at };
+    // JSON.stringify refuses a bigint, and structuredClone a function. Both skip these properties.
+    return Object.defineProperties(update, { zxid: { enumerable: false }, age: { enumerable: false } });
+  }
 }
 
 /** @type {typeof import("./types.js").mirror} */
@@ -38,15 +106,11 @@ export const mirror = async function* (connection, root, { service = "grove-serv
   const source = { connection, root, service, signal };
   for (;;) {
     try {
-      const { start, nodes } = await load(source);
-      yield { fresh: true, changes: [...nodes].map(([path, data]) => ({ kind: "created", path, data })), nodes };
-      for await (const changes of start.follow ? followAccount(source, start) : followStream(source, start)) {
-        for (const { kind, path, data } of changes) {
-          if (kind === "deleted") nodes.delete(path);
-          else nodes.set(path, data);
-        }
-        yield { fresh: false, changes, nodes };
-      }
+      const began = performance.now();
+      const copy = new Copy(root, await load(source));
+      const created = [...copy.nodes].map(([path, data]) => /** @type {Change} */ ({ kind: "created", path, data }));
+      yield copy.update(true, created, BigInt(copy.start.zxid), began);
+      yield* copy.start.follow ? followAccount(source, copy) : followStream(source, copy);
     } catch (error) {
       await throwIfFinal(source, error);
       warn(`the copy of ${root} is starting again: ${error}`);
@@ -84,7 +148,8 @@ async function ask({ connection, signal }, subject, request) {
   const { data } = await connection.request(subject, request ? JSON.stringify(request) : "", { timeout });
   // A zxid has 64 bits, and a number would round it. Inside a JSON string the quotes are escaped, so data never matches.
   const reply = JSON.parse(new TextDecoder().decode(data).replace(/"zxid":\s*(\d+)/, '"zxid":"$1"'));
-  if (reply.error) throw new (finalCodes.includes(reply.error.code) ? Refused : Error)(reply.error.text ?? reply.error.description);
+  const { error } = reply;
+  if (error && error.err_code !== noMessage) throw new (finalCodes.includes(error.code) ? Refused : Error)(error.text ?? error.description);
   return reply;
 }
 
@@ -116,17 +181,19 @@ async function load(source) {
 /**
  * Yields the changes that an account may read after the snapshot, until some may be missing.
  * @param {Source} source
- * @param {Page} start
+ * @param {Copy} copy
  */
-async function* followAccount(source, start) {
-  const request = { ...start.follow, wait_ms: 1000 };
+async function* followAccount(source, copy) {
+  const request = { ...copy.start.follow, wait_ms: 1000 };
   for (;;) {
     const began = performance.now();
-    const { after, messages } = await askAnyMember(source, request);
+    const { after, current, messages } = await askAnyMember(source, request);
     request.after = after;
-    const changes = messages.flatMap((m) => changesIn(source.root, start.zxid, m.headers, decode(m.body, m.body_base64)));
-    if (changes.length > 0) yield changes;
-    else await sleep(Math.max(0, began + pollTime - performance.now())); // the server answers at once while many requests wait
+    for (const message of messages) copy.hold(message.headers, decode(message.body, message.body_base64));
+    copy.open = BigInt(/^(\d+)-/.exec(after)?.[1] ?? 0);
+    const idle = messages.length === 0;
+    yield* copy.release(began, current ?? idle); // releases up to 0.8.0 do not send current
+    if (idle) await sleep(Math.max(0, began + pollTime - performance.now())); // the server answers at once while many requests wait
   }
 }
 
@@ -153,9 +220,10 @@ async function askAnyMember(source, request) {
 /**
  * Yields the changes that the shared stream has after the snapshot, until some may be missing.
  * @param {Source} source
- * @param {Page} start
+ * @param {Copy} copy
  */
-async function* followStream(source, { stream, subjects, sequence = 1, zxid }) {
+async function* followStream(source, copy) {
+  const { stream, subjects, sequence = 1 } = copy.start;
   const config = {
     filter_subjects: subjects,
     deliver_policy: "by_start_sequence",
@@ -168,22 +236,54 @@ async function* followStream(source, { stream, subjects, sequence = 1, zxid }) {
   let next = sequence;
   let received = 0;
   for (;;) {
-    /** @type {{ delivered: { consumer_seq: number } }} */
+    const began = performance.now();
+    /** @type {{ delivered: { consumer_seq: number }, num_pending: number }} */
     const before = await ask(source, `$JS.API.CONSUMER.INFO.${stream}.${name}`); // fails if the consumer's server has died
     const first = next;
-    const changes = [];
     for await (const message of pull(source.connection, `${stream}.${name}`)) {
       received++;
       if (message.consumerSequence !== received) throw new Error("a message was lost on the way");
       next = message.streamSequence + 1;
-      changes.push(...changesIn(source.root, zxid, message.headers, message.body));
+      copy.hold(message.headers, message.body);
+      const { zxid, ends } = placeOf(message.headers);
+      if (zxid) copy.open = ends ? 0n : zxid;
     }
+    if (copy.incomplete() > 0 && (await hasEnded(source, copy, next))) copy.open = 0n;
     if (received < before.delivered.consumer_seq) throw new Error("a message was lost on the way");
     /** @type {{ state: { first_seq: number } }} */
     const { state } = await ask(source, `$JS.API.STREAM.INFO.${stream}`);
     if (state.first_seq > first) throw new Error("the stream has dropped messages that were not read");
-    if (changes.length > 0) yield changes;
+    yield* copy.release(began, received - copy.incomplete() >= before.delivered.consumer_seq + before.num_pending);
   }
+}
+
+/**
+ * Returns whether the stream has the end of the open transaction, and the filters hide all messages from next on.
+ * @param {Source} source
+ * @param {Copy} copy
+ * @param {number} next
+ */
+async function hasEnded(source, { start, open }, next) {
+  /** @type {(request: object) => Promise<{ message?: { hdrs?: string } }>} */
+  const get = (request) => ask(source, `$JS.API.STREAM.MSG.GET.${start.stream}`, request);
+  const lines = String(decode("", (await get({ last_by_subj: ">" })).message?.hdrs)).split("\r\n");
+  const { zxid, ends } = placeOf(Object.fromEntries(lines.map((line) => line.split(": "))));
+  if (zxid < open) throw new Error("the last message of the stream does not show whether a transaction is complete");
+  if (zxid === open && !ends) return false;
+  for (const filter of start.subjects ?? []) {
+    if ((await get({ seq: next, next_by_subj: filter })).message) return false;
+  }
+  return true;
+}
+
+/**
+ * Returns the zxid of a message, and whether the message ends that transaction. The zxid is 0 for the gap of other consumers
+ * and the message of another program, which can interrupt a transaction.
+ * @param {Record<string, string>} headers
+ */
+function placeOf(headers) {
+  const { "Grove-Zxid": zxid = 0, "Grove-Idx": index = 0, "Grove-Txn-Size": size = 0 } = headers;
+  return { zxid: "Grove-Gap-Consumers" in headers ? 0n : BigInt(zxid), ends: Number(index) + 1 >= Number(size) };
 }
 
 /**

@@ -5,13 +5,17 @@ export interface Change {
   data: Uint8Array;
 }
 
-/** One step of a copy. It can end inside a transaction. */
+/** One step of a copy. It leads to a state that the readable nodes have had, and never into a transaction. */
 export interface Update {
   /** The copy has started again, and `changes` creates every node: drop what you have from earlier updates. */
   fresh: boolean;
   changes: Change[];
   /** The whole copy, by path. The next update changes this map. */
   nodes: ReadonlyMap<string, Uint8Array>;
+  /** The copy shows the subtree as it was after this transaction. */
+  zxid: bigint;
+  /** Returns the milliseconds since the server last confirmed this update as current. */
+  age(): number;
 }
 
 export interface Options {

@@ -1,14 +1,16 @@
 package natsmirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/mirror"
 )
 
 const (
@@ -28,6 +30,7 @@ type followRequest struct {
 type followReply struct {
 	refusal
 	After    string
+	Current  *bool // nil up to release 0.8.0, where only an empty reply confirms the copy
 	Messages []struct {
 		Headers map[string]string
 		Body    string
@@ -36,29 +39,34 @@ type followReply struct {
 }
 
 // followAccount sends the changes that an account may read after the snapshot, until some may be missing.
-func (s subtree) followAccount(ctx context.Context, conn *nats.Conn, subject string, send func(mirror.Update) error) error {
+func (s *subtree) followAccount(ctx context.Context, conn *nats.Conn, subject string) error {
 	request := *s.start.Follow
 	request.WaitMS = batchTime.Milliseconds()
 	for {
-		pause := time.After(pollTime) // the server answers at once while many requests of the login wait
+		began := time.Now()
 		reply, err := askAnyMember(ctx, conn, subject, request)
 		if err != nil {
 			return err
 		}
-		var changes []sdk.Change
 		for _, msg := range reply.Messages {
 			header := nats.Header{}
 			for key, value := range msg.Headers {
 				header.Set(key, value)
 			}
-			if changes, err = s.appendChange(changes, header, append(msg.Binary, msg.Body...)); err != nil {
+			if err := s.hold(header, append(msg.Binary, msg.Body...)); err != nil {
 				return err
 			}
 		}
-		if request.After = reply.After; len(changes) == 0 {
-			await(ctx, pause)
-		} else if err := send(mirror.Update{Changes: changes}); err != nil {
+		request.After, s.open = reply.After, 0
+		if zxid, _, inside := strings.Cut(reply.After, "-"); inside {
+			s.open, _ = strconv.ParseInt(zxid, 10, 64)
+		}
+		idle := len(reply.Messages) == 0
+		if err := s.release(began, *cmp.Or(reply.Current, &idle)); err != nil {
 			return err
+		}
+		if idle {
+			await(ctx, time.After(pollTime-time.Since(began))) // the server answers at once while many requests of the login wait
 		}
 	}
 }

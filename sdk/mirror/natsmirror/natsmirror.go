@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/mirror"
+	"github.com/grove-coordination/grove/sdk/mirror/internal/asof"
 )
 
 const (
@@ -30,8 +32,7 @@ const (
 var errLost = errors.New("a message was lost on the way")
 
 // Source returns a source that asks Grove's service for a snapshot, and then reads the changes. service is the server's key
-// nats.service; "" stands for its default. The server must publish all kinds of changes. An update can end inside a
-// transaction.
+// nats.service; "" stands for its default. The server must publish all kinds of changes.
 //
 // With a login to an account, the copy has the nodes that this login may read, and starts again when its roles change that.
 // When nats.go closes the connection because the login is wrong or revoked, the error wraps sdk.CodeAuthFailed.
@@ -41,6 +42,7 @@ var errLost = errors.New("a message was lost on the way")
 func Source(conn *nats.Conn, service string) mirror.Source {
 	service = cmp.Or(service, "grove-service")
 	return func(ctx context.Context, root string, send func(mirror.Update) error) error {
+		began := time.Now()
 		start, nodes, err := load(ctx, conn, service+".snapshot", root)
 		if err != nil {
 			return err
@@ -48,13 +50,14 @@ func Source(conn *nats.Conn, service string) mirror.Source {
 		if start.Stream == "" && start.Follow == nil {
 			return fmt.Errorf("the server publishes without JetStream, or is too old for an account's copy: %w", sdk.CodeUnimplemented)
 		}
-		if err := send(mirror.Update{Fresh: true, Changes: nodes}); err != nil {
+		s := &subtree{root: root, start: start, send: send}
+		if err := send(mirror.Update{Fresh: true, Changes: nodes, Zxid: start.Zxid, AsOf: s.clock.Next(began)}); err != nil {
 			return err
 		}
 		if start.Follow != nil {
-			return subtree{root, start}.followAccount(ctx, conn, service+".follow", send)
+			return s.followAccount(ctx, conn, service+".follow")
 		}
-		return subtree{root, start}.follow(ctx, conn, send)
+		return s.follow(ctx, conn)
 	}
 }
 
@@ -140,10 +143,39 @@ func explain(conn *nats.Conn, err error) error {
 type subtree struct {
 	root  string
 	start page
+	send  func(mirror.Update) error
+	clock asof.Clock
+
+	held  []sdk.Change // that the copy does not show yet
+	zxids []int64      // of those changes
+	open  int64        // the zxid of the transaction whose end has not been read, or 0
+}
+
+// release sends the held changes of complete transactions. If current is set, the copy then has all changes before at.
+func (s *subtree) release(at time.Time, current bool) error {
+	if !current {
+		at = time.Time{}
+	}
+	n := s.complete()
+	if n == 0 {
+		s.clock.Confirm(at)
+		return nil
+	}
+	update := mirror.Update{Changes: s.held[:n:n], Zxid: s.zxids[n-1], AsOf: s.clock.Next(at)}
+	s.held, s.zxids = slices.Clone(s.held[n:]), s.zxids[n:]
+	return s.send(update)
+}
+
+// complete returns how many of the held changes belong to complete transactions.
+func (s *subtree) complete() int {
+	if n := slices.Index(s.zxids, s.open); n >= 0 {
+		return n
+	}
+	return len(s.held)
 }
 
 // follow sends the changes after the snapshot, until some may be missing.
-func (s subtree) follow(ctx context.Context, conn *nats.Conn, send func(mirror.Update) error) error {
+func (s *subtree) follow(ctx context.Context, conn *nats.Conn) error {
 	js, err := jetstream.New(conn)
 	if err != nil {
 		return err
@@ -162,11 +194,7 @@ func (s subtree) follow(ctx context.Context, conn *nats.Conn, send func(mirror.U
 		return err
 	}
 	for at := (position{next: s.start.Sequence}); ; {
-		changes, err := s.fetch(ctx, stream, consumer, &at)
-		if len(changes) > 0 {
-			err = send(mirror.Update{Changes: changes})
-		}
-		if err != nil {
+		if err := s.fetch(ctx, stream, consumer, &at); err != nil {
 			return err
 		}
 	}
@@ -178,37 +206,81 @@ type position struct {
 	received uint64 // messages
 }
 
-// fetch returns the next changes, if it is sure that none before them is missing.
-func (s subtree) fetch(ctx context.Context, stream jetstream.Stream, consumer jetstream.Consumer, at *position) ([]sdk.Change, error) {
+// fetch sends the next changes, if it is sure that none before them is missing.
+func (s *subtree) fetch(ctx context.Context, stream jetstream.Stream, consumer jetstream.Consumer, at *position) error {
+	began := time.Now()
 	before, err := within(ctx, consumer.Info) // fails if the consumer's server has died
 	if err != nil {
-		return nil, err
+		return err
 	}
 	messages, err := consumer.Fetch(batch, jetstream.FetchMaxWait(batchTime))
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var changes []sdk.Change
 	first := at.next
 	for msg := range messages.Messages() {
 		meta, err := msg.Metadata()
 		if at.received++; err != nil || meta.Sequence.Consumer != at.received {
-			return nil, errLost
+			return errLost
 		}
-		if changes, err = s.appendChange(changes, msg.Headers(), msg.Data()); err != nil {
-			return nil, err
+		if err := s.hold(msg.Headers(), msg.Data()); err != nil {
+			return err
+		}
+		if zxid, ends := placeOf(msg.Headers()); zxid != 0 && ends {
+			s.open = 0
+		} else if zxid != 0 {
+			s.open = zxid
 		}
 		at.next = meta.Sequence.Stream + 1
 	}
+	if s.complete() < len(s.held) {
+		if err := s.findEnd(ctx, stream, at.next); err != nil {
+			return err
+		}
+	}
 	switch info, err := within(ctx, func(ctx context.Context) (*jetstream.StreamInfo, error) { return stream.Info(ctx) }); {
 	case err != nil:
-		return nil, err
+		return err
 	case at.received < before.Delivered.Consumer:
-		return nil, errLost
+		return errLost
 	case info.State.FirstSeq > first:
-		return nil, errors.New("the stream has dropped messages that were not read")
+		return errors.New("the stream has dropped messages that were not read")
 	}
-	return changes, nil
+	shown := at.received - uint64(len(s.held)-s.complete())
+	return s.release(began, shown >= before.Delivered.Consumer+before.NumPending)
+}
+
+// findEnd completes the open transaction if the stream has its end, and the filters hide all messages from next on.
+func (s *subtree) findEnd(ctx context.Context, stream jetstream.Stream, next uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	last, err := stream.GetLastMsgForSubject(ctx, ">")
+	if err != nil {
+		return err
+	}
+	if zxid, ends := placeOf(last.Header); zxid < s.open {
+		return errors.New("the last message of the stream does not show whether a transaction is complete")
+	} else if zxid == s.open && !ends {
+		return nil
+	}
+	for _, filter := range s.start.Subjects {
+		if _, err := stream.GetMsg(ctx, next, jetstream.WithGetMsgSubject(filter)); !errors.Is(err, jetstream.ErrMsgNotFound) {
+			return err
+		}
+	}
+	s.open = 0
+	return nil
+}
+
+// placeOf returns the zxid of a message, and whether the message ends that transaction. The zxid is 0 for a message that
+// can appear in the middle of another transaction: the gap of other consumers, or the message of another program.
+func placeOf(header nats.Header) (zxid int64, ends bool) {
+	if header.Get("Grove-Gap-Consumers") == "" {
+		zxid, _ = strconv.ParseInt(header.Get("Grove-Zxid"), 10, 64)
+	}
+	index, _ := strconv.Atoi(header.Get("Grove-Idx"))
+	size, _ := strconv.Atoi(header.Get("Grove-Txn-Size"))
+	return zxid, index+1 >= size
 }
 
 // within limits the time of a request, also if ctx has a later deadline.
@@ -220,26 +292,28 @@ func within[T any](ctx context.Context, request func(context.Context) (T, error)
 
 var kinds = map[string]sdk.ChangeKind{"created": sdk.Created, "changed": sdk.Changed, "deleted": sdk.Deleted}
 
-// appendChange appends the change in a message, if it concerns the copy. An error asks for a new snapshot.
-func (s subtree) appendChange(changes []sdk.Change, header nats.Header, body []byte) ([]sdk.Change, error) {
-	zxid, _ := strconv.ParseInt(header.Get("Grove-Zxid"), 10, 64) // 0 for a message of another program
+// hold keeps the change in a message, if it concerns the copy. An error asks for a new snapshot.
+func (s *subtree) hold(header nats.Header, body []byte) error {
+	zxid, _ := placeOf(header)
 	version, _ := strconv.ParseInt(header.Get("Grove-Version"), 10, 32)
 	path, _ := url.PathUnescape(header.Get("Grove-Path"))
 	switch kind := header.Get("Grove-Kind"); {
 	case header.Get("Grove-Gap-Consumers") != "": // fetch notices by itself when the copy falls behind
-		return changes, nil
+		return nil
 	case kind == "gap":
-		return nil, errors.New("a gap: changes are missing, or the login has other rights")
+		return errors.New("a gap: changes are missing, or the login has other rights")
 	case zxid <= s.start.Zxid || kind == "progress" || path != "" && !sdk.Below(path, s.root):
-		return changes, nil
+		return nil
 	case kinds[kind] == 0: // a skipped change, or an ACL that may hide or reveal data
-		return nil, fmt.Errorf("a message of the kind %s", kind)
+		return fmt.Errorf("a message of the kind %s", kind)
 	case header.Get("Grove-Truncated") != "" || header.Get("Grove-Path-Truncated") != "":
-		return nil, errors.New("a message is truncated")
+		return errors.New("a message is truncated")
 	case strings.HasPrefix(header.Get("Content-Type"), "application/cloudevents"), bytes.HasPrefix(body, fmt.Appendf(nil, `{"zxid":%d,`, zxid)):
-		return nil, errors.New("a message has more than the data: set nats.body to raw")
+		return errors.New("a message has more than the data: set nats.body to raw")
 	default:
 		private := header.Get("Grove-Withheld") != ""
-		return append(changes, sdk.Change{Kind: kinds[kind], Path: path, Data: body, Version: int32(version), Private: private}), nil
+		s.held = append(s.held, sdk.Change{Kind: kinds[kind], Path: path, Data: body, Version: int32(version), Private: private})
+		s.zxids = append(s.zxids, zxid)
+		return nil
 	}
 }

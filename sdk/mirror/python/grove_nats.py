@@ -9,9 +9,11 @@ import base64
 import contextlib
 import json
 import logging
+import math
 import random
+import ssl
 import time
-from collections.abc import AsyncGenerator, Awaitable
+from collections.abc import AsyncGenerator, Awaitable, Mapping
 from typing import Any, NamedTuple
 from urllib.parse import unquote
 
@@ -22,6 +24,7 @@ TIMEOUT = 3  # seconds, of a request
 POLL_TIME = 0.5  # the least seconds from a request that has brought nothing to the next one
 RESUME_TIME = 15  # seconds for which a copy repeats a failed request before it starts again
 FINAL = (-6, -8, -102, -115, -124)  # the codes that another attempt would get again
+NO_MESSAGE = 10037  # JetStream's code if no message matches, which is a valid answer
 
 
 class Change(NamedTuple):
@@ -32,12 +35,23 @@ class Change(NamedTuple):
     data: bytes
 
 
-class Update(NamedTuple):
-    """One step of a copy. It can end inside a transaction."""
+class _Fields(NamedTuple):
+    """The fields that a program gets when it unpacks an update."""
 
     fresh: bool  # the copy has started again, and changes creates every node: drop what you have from earlier updates
     changes: list[Change]
     nodes: dict[str, bytes]  # the whole copy, by path; the next update changes it
+
+
+class Update(_Fields):
+    """One step of a copy. It leads to a state that the readable nodes have had, and never into a transaction."""
+
+    zxid = 0  # the copy shows the subtree as it was after this transaction
+    confirmed = -math.inf  # a time of time.monotonic; see age
+
+    def age(self) -> float:
+        """Return the seconds since the server last confirmed this update as current. Any thread may call it."""
+        return time.monotonic() - self.confirmed
 
 
 class Refused(Exception):
@@ -46,6 +60,41 @@ class Refused(Exception):
 
 class _Outdated(Exception):
     """The copy needs a new snapshot."""
+
+
+class _Copy:
+    """The copy from one snapshot, and the changes that it does not show yet."""
+
+    def __init__(self, root: str, start: dict[str, Any], nodes: dict[str, bytes], began: float) -> None:
+        self.root, self.start = root, start
+        self.latest = Update(True, [Change("created", path, data) for path, data in nodes.items()], nodes)
+        self.latest.zxid, self.latest.confirmed = start["zxid"], began
+        self.held: list[tuple[int, Change]] = []  # with their zxids
+        self.open = 0  # the zxid of the transaction whose end has not been read, or 0
+
+    def hold(self, headers: dict[str, str], body: bytes) -> None:
+        if change := _change(self.root, self.start["zxid"], headers, body):
+            self.held.append((_place(headers)[0], change))
+
+    def incomplete(self) -> int:
+        """Return how many of the held changes belong to the open transaction."""
+        return sum(zxid == self.open for zxid, _ in self.held)
+
+    def release(self, began: float, current: bool) -> Update | None:
+        """Apply the complete transactions, if there are any. If current is true, the copy then has all from before began."""
+        count, update = len(self.held) - self.incomplete(), None
+        if count:
+            update = Update(False, [change for _, change in self.held[:count]], self.latest.nodes)
+            update.zxid, update.confirmed = self.held[count - 1][0], self.latest.confirmed
+            for change in update.changes:
+                if change.kind == "deleted":
+                    update.nodes.pop(change.path, None)
+                else:
+                    update.nodes[change.path] = change.data
+            self.latest, self.held = update, self.held[count:]
+        if current:
+            self.latest.confirmed = began
+        return update
 
 
 async def mirror(connection: Any, root: str, service: str = "grove-service") -> AsyncGenerator[Update, None]:
@@ -58,20 +107,16 @@ async def mirror(connection: Any, root: str, service: str = "grove-service") -> 
     """
     while True:
         try:
-            start, nodes = await _load(connection, f"{service}.snapshot", root)
-            yield Update(True, [Change("created", path, data) for path, data in nodes.items()], nodes)
-            if "follow" in start:
-                batches = _follow_account(connection, f"{service}.follow", root, start)
+            began = time.monotonic()
+            copy = _Copy(root, *await _load(connection, f"{service}.snapshot", root), began)
+            yield copy.latest
+            if "follow" in copy.start:
+                updates = _follow_account(connection, f"{service}.follow", copy)
             else:
-                batches = _follow_stream(connection, root, start)
-            async with contextlib.aclosing(batches):
-                async for changes in batches:
-                    for change in changes:
-                        if change.kind == "deleted":
-                            nodes.pop(change.path, None)
-                        else:
-                            nodes[change.path] = change.data
-                    yield Update(False, changes, nodes)
+                updates = _follow_stream(connection, copy)
+            async with contextlib.aclosing(updates):
+                async for update in updates:
+                    yield update
         except (_Outdated, TimeoutError, nats.errors.Error) as error:
             _check_login(connection)
             if connection.is_closed:
@@ -84,6 +129,19 @@ def _check_login(connection: Any) -> None:
     """Raise Refused if the server has refused the login, with which nats-py would keep trying to connect."""
     if not connection.is_connected and "authorization" in str(connection.last_error).lower():
         raise Refused(f"the login is wrong or revoked: {connection.last_error}")
+
+
+def _shorten_tls_end(connection: Any) -> None:
+    """Let the current socket end TLS at once. asyncio would wait 30 seconds for a member that hangs."""
+    writer = getattr(getattr(connection, "_transport", None), "_io_writer", None)  # nats-py has no public way to it
+    if not writer or writer.is_closing() or not (tls := writer.get_extra_info("ssl_object")):
+        return
+
+    def unwrap() -> None:
+        with contextlib.suppress(ssl.SSLWantReadError):
+            type(tls).unwrap(tls)
+
+    tls.unwrap = unwrap
 
 
 async def _cancellable(call: Awaitable[Any]) -> Any:
@@ -100,10 +158,11 @@ async def _cancellable(call: Awaitable[Any]) -> Any:
 
 async def _ask(connection: Any, subject: str, request: dict[str, Any]) -> dict[str, Any]:
     """Return the reply to a request, or raise the error in it."""
+    _shorten_tls_end(connection)
     message = await _cancellable(connection.request(subject, json.dumps(request).encode(), timeout=TIMEOUT))
     reply: dict[str, Any] = json.loads(message.data)
-    if "error" in reply:
-        raise (Refused if reply["error"]["code"] in FINAL else _Outdated)(reply["error"]["text"])
+    if (error := reply.get("error")) and error.get("err_code") != NO_MESSAGE:
+        raise (Refused if error["code"] in FINAL else _Outdated)(error.get("text") or error.get("description"))
     return reply
 
 
@@ -127,19 +186,20 @@ async def _load(connection: Any, subject: str, root: str) -> tuple[dict[str, Any
     return page, nodes
 
 
-async def _follow_account(
-    connection: Any, subject: str, root: str, start: dict[str, Any]
-) -> AsyncGenerator[list[Change], None]:
+async def _follow_account(connection: Any, subject: str, copy: _Copy) -> AsyncGenerator[Update, None]:
     """Yield the changes that an account may read after the snapshot, until some may be missing."""
-    request = start["follow"] | {"wait_ms": 1000}
+    request = copy.start["follow"] | {"wait_ms": 1000}
     while True:
         began = time.monotonic()
         reply = await _ask_any_member(connection, subject, request)
         request["after"] = reply["after"]
-        found = (_change(root, start["zxid"], message["headers"], _decode(message, "body")) for message in reply["messages"])
-        if changes := [change for change in found if change]:
-            yield changes
-        else:  # the server answers at once while many requests of the login wait
+        for message in reply["messages"]:
+            copy.hold(message["headers"], _decode(message, "body"))
+        zxid, inside, _ = reply["after"].partition("-")
+        copy.open, idle = int(zxid) if inside else 0, not reply["messages"]
+        if update := copy.release(began, reply.get("current", idle)):  # releases up to 0.8.0 do not send current
+            yield update
+        if idle:  # the server answers at once while many requests of the login wait
             await asyncio.sleep(began + POLL_TIME - time.monotonic())
 
 
@@ -156,12 +216,12 @@ async def _ask_any_member(connection: Any, subject: str, request: dict[str, Any]
         await asyncio.sleep(POLL_TIME)
 
 
-async def _follow_stream(connection: Any, root: str, start: dict[str, Any]) -> AsyncGenerator[list[Change], None]:
+async def _follow_stream(connection: Any, copy: _Copy) -> AsyncGenerator[Update, None]:
     """Yield the changes that the shared stream has after the snapshot, until some may be missing."""
-    js, stream, following = connection.jetstream(timeout=TIMEOUT), start["stream"], start["sequence"]
+    js, stream, following = connection.jetstream(timeout=TIMEOUT), copy.start["stream"], copy.start["sequence"]
     adding = js.add_consumer(
         stream,
-        filter_subjects=start["subjects"],
+        filter_subjects=copy.start["subjects"],
         deliver_policy=api.DeliverPolicy.BY_START_SEQUENCE,
         opt_start_seq=following,
         ack_policy=api.AckPolicy.NONE,
@@ -171,27 +231,59 @@ async def _follow_stream(connection: Any, root: str, start: dict[str, Any]) -> A
     consumer, received = await _cancellable(js.pull_subscribe_bind(created.name, stream)), 0
     try:
         while True:
+            began = time.monotonic()
+            _shorten_tls_end(connection)
             before = await _cancellable(consumer.consumer_info())  # fails if the consumer's server has died
             try:
                 batch = await _cancellable(consumer.fetch(500, timeout=1))
             except TimeoutError:
                 batch = []
-            first, changes = following, []
+            first = following
             for message in batch:
                 received += 1
                 if message.metadata.sequence.consumer != received:
                     raise _Outdated("a message was lost on the way")
                 following = message.metadata.sequence.stream + 1
-                if change := _change(root, start["zxid"], message.headers or {}, message.data):
-                    changes.append(change)
+                copy.hold(message.headers or {}, message.data)
+                zxid, ends = _place(message.headers or {})
+                if zxid:
+                    copy.open = 0 if ends else zxid
+            if copy.incomplete() and await _has_ended(connection, copy, following):
+                copy.open = 0
             if received < before.delivered.consumer_seq:
                 raise _Outdated("a message was lost on the way")
             if (await _cancellable(js.stream_info(stream))).state.first_seq > first:
                 raise _Outdated("the stream has dropped messages that were not read")
-            if changes:
-                yield changes
+            current = received - copy.incomplete() >= before.delivered.consumer_seq + before.num_pending
+            if update := copy.release(began, current):
+                yield update
     finally:
         await consumer.unsubscribe()
+
+
+async def _has_ended(connection: Any, copy: _Copy, following: int) -> bool:
+    """Return whether the stream has the end of the open transaction, and the filters hide all messages from following on."""
+    subject = f"$JS.API.STREAM.MSG.GET.{copy.start['stream']}"
+    last = (await _ask(connection, subject, {"last_by_subj": ">"})).get("message", {})
+    lines = base64.b64decode(last.get("hdrs", "")).decode(errors="replace").split("\r\n")
+    zxid, ends = _place(dict(line.partition(": ")[::2] for line in lines))
+    if zxid < copy.open:
+        raise _Outdated("the last message of the stream does not show whether a transaction is complete")
+    if zxid == copy.open and not ends:
+        return False
+    for pattern in copy.start["subjects"]:
+        if "message" in await _ask(connection, subject, {"seq": following, "next_by_subj": pattern}):
+            return False
+    return True
+
+
+def _place(headers: Mapping[str, str]) -> tuple[int, bool]:
+    """Return the zxid of a message, and whether the message ends that transaction.
+
+    The zxid is 0 for the gap of other consumers and the message of another program, which can interrupt a transaction.
+    """
+    zxid = 0 if "Grove-Gap-Consumers" in headers else int(headers.get("Grove-Zxid", 0))
+    return zxid, int(headers.get("Grove-Idx", 0)) + 1 >= int(headers.get("Grove-Txn-Size", 0))
 
 
 def _change(root: str, after: int, headers: dict[str, str], body: bytes) -> Change | None:

@@ -582,6 +582,10 @@ class Stream:
 
     def until(self, stop):
         """Iterates until stop, a threading.Event, is set."""
+        for frame in self._frames(stop):
+            yield from frame
+
+    def _frames(self, stop: "threading.Event | _Mirror | None") -> collections.abc.Iterator[list]:
         while not (stop and stop.is_set()):
             try:
                 frame, cost = self._call.take(stop and 0.2)
@@ -589,7 +593,7 @@ class Stream:
                 continue
             except StopIteration:
                 return
-            yield from getattr(getattr(frame, self._kind), self._kind)
+            yield list(getattr(getattr(frame, self._kind), self._kind))
             self._call.used(cost)
 
     def close(self):
@@ -597,10 +601,17 @@ class Stream:
         self._call.inbox.put(Closed(f"{self._kind} are closed"))
 
 
-Update = collections.namedtuple("Update", "fresh changes nodes")
-Update.__doc__ = """One step of Host.mirror. nodes has the data of the whole copy by path, after the changes; the next update
-changes it. fresh says that the copy has started again, and that changes creates every node: drop what you have derived from
-earlier updates, because nodes may have vanished without a change."""
+class Update(collections.namedtuple("Update", "fresh changes nodes")):
+    """One step of Host.mirror. nodes has the data of the whole copy by path, after the changes; the next update changes it.
+    fresh says that the copy has started again, and that changes creates every node: drop what you have derived from earlier
+    updates, because nodes may have vanished without a change."""
+
+    zxid: int = 0  # the copy shows the subtree as it was after this transaction
+    confirmed: float = float("-inf")  # a time of time.monotonic; see age
+
+    def age(self) -> float:
+        """Returns the seconds since the server last confirmed this update as current. Any thread may call it."""
+        return time.monotonic() - self.confirmed
 
 
 class _Mirror:
@@ -609,8 +620,12 @@ class _Mirror:
     def __init__(self, host, root, stop, reader):
         self.host, self.root, self.stop, self.reader = host, root, stop, reader
         self.below = root.rstrip("/") + "/"
+        self.paths = [] if "*" in root or len(self.below.encode()) > 1000 else [self.below + "**"]  # what a pattern can say
         self.nodes, self.zxid = {}, None  # zxid is None while the copy needs a snapshot
-        self.rights = None  # the call that the server answers when the reader's rights change
+        self.latest = None  # the latest update
+        self.asked, self.last = 0.0, -1  # when the copy has asked for the end of the change log, and that end or -1
+        self.feed_checks_rights = reader is not None  # until the server turns out to be too old for that
+        self.rights = None  # the call that such a server answers when the reader's rights change
 
     def updates(self):
         try:
@@ -627,6 +642,9 @@ class _Mirror:
             except Compacted:
                 self.zxid = None
             except Failed as e:
+                if e.code == UNIMPLEMENTED and self.feed_checks_rights:
+                    self.feed_checks_rights, self.zxid = False, None
+                    continue
                 if isinstance(e, Revoked) or e.code in (UNIMPLEMENTED, -8, NO_AUTH, AUTH_FAILED, AUTH_REQUIRED):
                     raise
                 if not self.stop.is_set():
@@ -640,42 +658,73 @@ class _Mirror:
 
     def await_rights(self):
         self.forget_rights()
-        if self.reader is not None and self.host.status().has_logins:
+        if self.reader is not None and not self.feed_checks_rights and self.host.status().has_logins:
             who = _identities(self.reader)
             call, frame = self.host._ask(await_rights=pb.AwaitRights(identities=who))
             call.close()
             self.rights = self.host._begin(await_rights=pb.AwaitRights(identities=who, known=frame.rights.version))
 
     def is_set(self):
-        """Tells a feed to end, also when the reader's rights change. Unlike rights_after, this works on older servers."""
+        """Tells a feed to end, also when the reader's rights change. The feed asks after each frame, and while it waits."""
+        self.confirm()
         if self.rights and not self.rights.inbox.empty():
             self.zxid = None
         return self.zxid is None or self.stop.is_set()
 
+    def confirm(self) -> None:
+        """Asks for the end of the change log once a second, and confirms the copy when it has come so far."""
+        if self.zxid >= self.last and time.monotonic() - self.asked >= 1:
+            asked, status = time.monotonic(), self.host.status()
+            self.asked, self.last = asked, status.last if status.serving else -1
+        if 0 <= self.last <= self.zxid:
+            self.latest.confirmed = self.asked
+
+    def update(self, fresh: bool, changes: list, confirmed: float) -> Update:
+        self.latest = Update(fresh, changes, self.nodes)
+        self.latest.zxid, self.latest.confirmed = self.zxid, confirmed
+        return self.latest
+
     def load(self):
         self.await_rights()  # before the snapshot, so that no later change is missed
+        self.asked, self.last = time.monotonic(), -1
         with contextlib.closing(self.host.snapshot(self.root, self.reader)) as snapshot:
             changes = list(snapshot)
         self.nodes, self.zxid = {c.path.decode(): c.data for c in changes}, snapshot.zxid
-        return Update(True, changes, self.nodes)
+        return self.update(True, changes, self.asked)
+
+    def inside(self, transaction: "pb.Transaction") -> list:
+        return [c for c in transaction.changes if (c.path.decode() + "/").startswith(self.below)]
+
+    def has_acl(self, transactions: list) -> bool:
+        """Tells whether an ACL changes in some transactions or later. An ACL hides the earlier changes of its node too."""
+        changes = [c for transaction in transactions for c in self.inside(transaction)]
+        if any(c.kind == ACL_CHANGED for c in changes):
+            return True
+        if not changes or (last := self.host.status().last) <= transactions[-1].zxid:
+            return False
+        with contextlib.closing(self.host.follow(transactions[-1].zxid, self.paths, [ACL_CHANGED], reader=self.reader)) as feed:
+            for transaction in feed.until(self.stop):
+                if self.inside(transaction) or transaction.zxid >= last:
+                    return bool(self.inside(transaction))
+        return True  # the copy stops
 
     def follow(self):
-        paths = [] if "*" in self.root or len(self.below.encode()) > 1000 else [self.below + "**"]  # what a pattern can say
-        with contextlib.closing(self.host.follow(self.zxid, paths, reader=self.reader)) as feed:
-            for transaction in feed.until(self):
-                inside = [c for c in transaction.changes if (c.path.decode() + "/").startswith(self.below)]
-                changes = [c for c in inside if c.kind != ACL_CHANGED]
-                if self.reader is not None and len(changes) < len(inside):  # an ACL may hide or reveal nodes
+        rights_after = self.zxid if self.feed_checks_rights else None
+        with contextlib.closing(self.host.follow(self.zxid, self.paths, reader=self.reader, rights_after=rights_after)) as feed:
+            for transactions in feed._frames(self):
+                if self.reader is not None and self.has_acl(transactions):  # an ACL may hide or reveal nodes
                     self.zxid = None
                     return
-                for change in changes:
-                    if change.kind == DELETED:
-                        self.nodes.pop(change.path.decode(), None)
-                    else:
-                        self.nodes[change.path.decode()] = change.data
-                self.zxid = transaction.zxid
-                if changes:
-                    yield Update(False, changes, self.nodes)
+                for transaction in transactions:
+                    changes = [c for c in self.inside(transaction) if c.kind != ACL_CHANGED]
+                    for change in changes:
+                        if change.kind == DELETED:
+                            self.nodes.pop(change.path.decode(), None)
+                        else:
+                            self.nodes[change.path.decode()] = change.data
+                    self.zxid = transaction.zxid
+                    if changes:
+                        yield self.update(False, changes, self.latest.confirmed)
 
 
 class Host:

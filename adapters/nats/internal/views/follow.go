@@ -34,7 +34,8 @@ const (
 	maxRequest   = 8 << 10         // bytes
 	maxQueued    = 1 << 20         // bytes of the requests of copies that have found no place
 
-	pageBytes     = 512 << 10 // a page is larger only if it has one message
+	pageBytes     = 512 << 10 // a page is larger only if it has one message, or one transaction for a copy
+	wholeBytes    = 4 << 20   // of the largest transaction that a copy gets in one page
 	maxText       = 1 << 20   // bytes of a body that is sent as text, in which a byte may become six
 	headerReserve = 512 << 10 // bytes of a reply for all but the largest body
 )
@@ -54,6 +55,7 @@ type followRequest struct {
 type page struct {
 	After    string            `json:"after"` // for the next request
 	Messages []json.RawMessage `json:"messages"`
+	Current  bool              `json:"current"` // the reader now has every change from before its request
 }
 
 // pageMessage is an element of page.Messages.
@@ -134,6 +136,8 @@ func (w *view) answerFollow(memory budget.Reserver, q followRequest, at *message
 	if err != nil {
 		return service.ErrorReply(sdk.CodeConnectionLoss, err.Error())
 	}
+	end, _ := parsePosition(p.After)
+	p.Current = status.Serving && end.ResumeAfter() >= status.Last
 	return &nats.Msg{Data: mustMarshal(p)}
 }
 
@@ -159,18 +163,28 @@ func (w *view) readForCopy(ctx context.Context, q followRequest, at message.Posi
 		return page{}, err
 	}
 	unmoved := page{After: formatPosition(at), Messages: []json.RawMessage{}}
+	gap := func() page {
+		marker := elementOf(w.Format.Gap(at.ResumeAfter(), status.Zxid, false).NATS())
+		return page{After: unmoved.After, Messages: []json.RawMessage{mustMarshal(marker)}}
+	}
 	if rights.digest != q.Rights {
-		unmoved.Messages = append(unmoved.Messages, mustMarshal(elementOf(w.Format.Gap(at.ResumeAfter(), status.Zxid, false).NATS())))
-		return unmoved, nil
+		return gap(), nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(rights.period, cancel)()
 	p, err := w.readPage(ctx, q, at, status.Last)
+	end, _ := parsePosition(p.After)
+	if err == nil && len(p.Messages) > 0 {
+		err = w.checkLaterACLs(q.Path, end.ResumeAfter())
+	}
 	if err == nil && p.After != unmoved.After {
 		err = w.host.confirm(w.life, rights)
 	}
-	if errors.Is(err, errRightsChanged) { // the next request finds out whether that concerns the copy
+	switch {
+	case errors.Is(err, errLaterACL), errors.Is(err, sdk.ErrCompacted):
+		return gap(), nil
+	case errors.Is(err, errRightsChanged): // the next request finds out whether that concerns the copy
 		return unmoved, nil
 	}
 	return p, err
@@ -224,7 +238,8 @@ func parsePosition(text string) (message.Position, bool) {
 	return at, err == nil && at.ResumeAfter() >= 0
 }
 
-// readPage returns the messages after a position, up to the zxid last, or until the page is full or ctx ends.
+// readPage returns the messages after a position, up to the zxid last, or until the page is full or ctx ends. The page of a
+// copy ends with a transaction, unless its only transaction is too large.
 func (w *view) readPage(ctx context.Context, q followRequest, at message.Position, last int64) (page, error) {
 	changes := w.newReader(at, func(ctx context.Context, r fanout.Reader) (sdk.Feed, error) {
 		r.Last, r.Roots = last, fanout.RootsOf(w.Format, q.Subject)
@@ -245,15 +260,20 @@ func (w *view) readPage(ctx context.Context, q followRequest, at message.Positio
 	waiting, stopWaiting := context.WithDeadline(ctx, started.Add(wait))
 	defer stopWaiting()
 	p := page{Messages: []json.RawMessage{}}
+	var whole page // the start of p, up to the end of a transaction
 	for size := 0; ; {
 		p.After = formatPosition(changes.at)
+		inside := q.Path != "" && !changes.at.EndsTransaction() && len(changes.unread) > 0 // the rest needs no wait
+		if q.Path != "" && changes.at.EndsTransaction() {
+			whole = p
+		}
 		ctx := searching
 		if changes.at.ResumeAfter() >= last {
 			if ctx = waiting; len(p.Messages) > 0 && len(changes.unread) == 0 {
 				return p, nil
 			}
 		}
-		if ctx.Err() != nil {
+		if ctx.Err() != nil && !inside {
 			return p, context.Cause(w.life)
 		}
 		next, err := changes.next(ctx)
@@ -272,7 +292,11 @@ func (w *view) readPage(ctx context.Context, q followRequest, at message.Positio
 		element := elementOf(msg)
 		length := jsonsize.Of(element)
 		size += length
-		if size > pageBytes && len(p.Messages) > 0 {
+		switch {
+		case size <= pageBytes || len(p.Messages) == 0:
+		case len(whole.Messages) > 0:
+			return whole, nil
+		case q.Path == "" || size > min(wholeBytes, changes.format.MaxPayload):
 			return p, nil
 		}
 		err = budget.MeterOf(ctx).Add(replies.Copies * length)

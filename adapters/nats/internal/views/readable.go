@@ -3,10 +3,13 @@ package views
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -70,6 +73,29 @@ func (h *loginHost) confirm(ctx context.Context, r readable) error {
 	now, err := h.readableAt(ctx, r.path)
 	if err == nil && (now.digest != r.digest || r.period.Err() != nil || r.session != nil && now.session != r.session) {
 		return errRightsChanged
+	}
+	return err
+}
+
+var errLaterACL = errors.New("an ACL in the subtree has changed")
+
+// checkLaterACLs returns errLaterACL if an ACL at or below a path has changed after a zxid. An ACL also hides the earlier
+// changes of its node, so a copy that is behind would get transactions without that node, and still show its old data.
+func (w *view) checkLaterACLs(path string, after int64) error {
+	status, err := w.statusOrEnd()
+	if err != nil || status.Last <= after {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(w.life, hangTime)
+	defer cancel()
+	found := false
+	want := sdk.Following{From: after, Paths: w.Following.Paths, Kinds: []sdk.ChangeKind{sdk.ACLChanged}}
+	err = treeclient.ReadLog(ctx, w.host, want, status.Last, func(txn *sdk.Transaction) bool {
+		found = slices.ContainsFunc(txn.Changes, func(c sdk.Change) bool { return sdk.Below(c.Path, path) })
+		return !found
+	})
+	if found {
+		return errLaterACL
 	}
 	return err
 }
