@@ -4,7 +4,6 @@ nats_copy.py PATH [URL,URL...]
 """
 
 import asyncio
-import asyncio.constants
 import contextlib
 import json
 import logging
@@ -39,8 +38,6 @@ async def connect(urls: list[str]) -> Any:
 
     # With these times the client soon leaves a member that has died or hangs.
     times: dict[str, Any] = {"connect_timeout": 5, "reconnect_time_wait": 0.5, "ping_interval": 2}
-    # nats-py has no setting for the 30 seconds in which it waits for such a member to end TLS.
-    asyncio.constants.SSL_SHUTDOWN_TIMEOUT = 1.0  # type: ignore[misc,unused-ignore]
     logging.getLogger("asyncio").setLevel(logging.ERROR)  # it warns about nats-py whenever a server ends TLS
     callbacks: dict[str, Any] = {"error_cb": report, "reconnected_cb": forget}
     connection = await nats.connect(urls, max_reconnect_attempts=-1, **callbacks, **login, **times)
