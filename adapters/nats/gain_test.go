@@ -154,3 +154,29 @@ func TestAccountStreamSkipsNoChangeOfABrieflyLostRole(t *testing.T) {
 		takes(t, worker, "changed.shop.jobs.a=2", "changed.shop.jobs.a=3")
 	})
 }
+
+// The stream reads the public nodes, and so gains what is left of the removed space.
+func TestRemovalOfAnotherSpaceGivesAGapOnlyToItsReaders(t *testing.T) {
+	for _, wide := range []bool{false, true} {
+		natstest.Run(t, func(t *testing.T) {
+			o := openTeams(t, nil)
+			o.write("/blue/a", "earlier")
+			o.write("/blue/a", "present")
+			o.setStream("ann", "/")
+			ann := o.connect("ann")
+			worker := declare(t, ann, "worker", "grove.*.red.>", "grove.gap")
+			if wide {
+				declare(t, ann, "wide", "grove.*.*.a", "grove.gap")
+			}
+			o.write("/red/a", "1")
+			takes(t, worker, "created.red.a=1")
+			o.do(access.Request{Do: access.RemoveSpace, Name: "blue", Force: true})
+			keepsValues(t, ann, "1", "present")
+			o.write("/red/a", "2")
+			if wide { // the marker has one subject for all consumers
+				takes(t, worker, "gap=")
+			}
+			takes(t, worker, "changed.red.a=2")
+		})
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -28,6 +29,7 @@ const scanDescription = "Grove reads which nodes the stream shows"
 type audience struct {
 	subjects []string            // on which the filters of the stream's consumers match a gap
 	untold   []string            // the consumers whose filters match no gap
+	roots    []string            // of the subtrees that the consumers of the gap marker ask for
 	told     int64               // the end of the last gap that was published on these subjects
 	nodes    map[string]struct{} // the paths that exist according to the stream, and that no snapshot has named since
 
@@ -77,6 +79,7 @@ func (r audienceReader) readFilters(ctx context.Context) (a audience, err error)
 			a.acceptsGain = false
 		}
 		if message.PassesGapMarker(r.prefix, jsapi.Filters(consumer.Config)) {
+			a.roots = append(a.roots, rootsOf(r.prefix, jsapi.Filters(consumer.Config))...)
 			continue
 		}
 		if _, ok := message.GapSubjectOf(r.prefix, jsapi.Filters(consumer.Config)); !ok {
@@ -98,6 +101,21 @@ func (r audienceReader) readFilters(ctx context.Context) (a audience, err error)
 		a.acceptsGain, err = false, fmt.Errorf("list the consumers: %w", consumers.Err())
 	}
 	return a, err
+}
+
+// rootsOf returns the roots of subtrees that have all nodes of some filters. Filters of markers alone count as "/".
+func rootsOf(prefix string, filters []string) (roots []string) {
+	for _, filter := range filters {
+		if _, root, _ := message.ParseFilter(prefix, filter); root != "" {
+			roots = append(roots, root)
+		} else if strings.Count(filter, ".") > strings.Count(prefix, ".")+1 { // of long paths, which can be anywhere
+			return []string{"/"}
+		}
+	}
+	if len(roots) == 0 {
+		return []string{"/"}
+	}
+	return roots
 }
 
 // existingNodes reads the headers in the stream, and returns the paths whose last message is no deletion.

@@ -18,7 +18,8 @@ type Gain interface {
 }
 
 // publishGain publishes a gap, and those nodes of a snapshot that have become readable. The gap announces no snapshot,
-// and no end marker follows, because a reader would then drop all other nodes from its copy.
+// and no end marker follows, because a reader would then drop all other nodes from its copy. There is no gap if the
+// consumers that would get it ask only for other subtrees.
 func (f *follower) publishGain(ctx context.Context, snapshot sdk.Snapshot, gain Gain) error {
 	if err := f.completeAudience(ctx); err != nil {
 		return err
@@ -27,11 +28,15 @@ func (f *follower) publishGain(ctx context.Context, snapshot sdk.Snapshot, gain 
 	f.audience.subjects = slices.DeleteFunc(f.audience.subjects, func(subject string) bool {
 		return !gain.Overlaps(message.GapRoot(f.Format.Prefix, subject))
 	})
-	f.counters.gaps.Add(1)
-	f.Log.Info("the stream may read more nodes: it gets a gap and those nodes", "to", snapshot.Zxid())
-	f.position.Zxid = 0
-	if err := f.sendGap(ctx, snapshot.Zxid(), false); err != nil {
-		return err
+	if roots := f.audience.roots; len(roots) > 0 && len(f.audience.subjects) == 0 && !slices.ContainsFunc(roots, gain.Overlaps) {
+		f.position = message.After(snapshot.Zxid())
+	} else {
+		f.counters.gaps.Add(1)
+		f.Log.Info("the stream may read more nodes: it gets a gap and those nodes", "to", snapshot.Zxid())
+		f.position.Zxid = 0
+		if err := f.sendGap(ctx, snapshot.Zxid(), false); err != nil {
+			return err
+		}
 	}
 	err := readSnapshot(ctx, snapshot, func(node *sdk.Change) error {
 		if !gain.Includes(node.Path) {

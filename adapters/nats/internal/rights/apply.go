@@ -33,9 +33,10 @@ func Apply(ctx context.Context, s Stream, last *Record, now Record) (none jetstr
 	if !d.Gap && same && (covered != nil || now.coverage().encode() == "") {
 		return info.Config, nil
 	}
-	if same || len(d.forfeited) > 0 || last != nil && stored != last.Version { // the paths do not explain the gap
+	if same || last != nil && stored != last.Version { // the paths do not explain the gap
 		covered = nil
 	}
+	covered = covered.afterForfeit(d.forfeited, now)
 	used := publisher.IsUsed(info) // an empty stream starts at the beginning of the change log
 	if used && d.purge {
 		p := purge{stream: s.Stream, prefix: s.Format.Prefix, record: now, forfeited: d.forfeited}

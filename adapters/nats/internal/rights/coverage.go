@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -27,8 +28,25 @@ type coverage struct {
 }
 
 func (r Record) coverage() coverage {
-	basis := fmt.Sprintf("%s %t %d", r.Owner, r.Paths.Admin, r.Paths.SpaceRemoved)
-	return coverage{Version: fmt.Sprint(r.Version), Basis: basis, Now: r.scope()}
+	return coverage{Version: fmt.Sprint(r.Version), Basis: fmt.Sprint(r.reader(), r.Paths.SpaceRemoved), Now: r.scope()}
+}
+
+// reader returns the start of coverage.Basis, which says who reads.
+func (r Record) reader() string { return fmt.Sprintf("%s %t ", r.Owner, r.Paths.Admin) }
+
+// afterForfeit returns what remains of a coverage when some subtrees lose their earlier changes. If the stream could read
+// nothing of them, as with the space of another team, it only gains their nodes. C may be nil.
+func (c *coverage) afterForfeit(roots []string, now Record) *coverage {
+	if c == nil || len(roots) == 0 {
+		return c
+	}
+	wasRead := func(root string) bool { return c.Now.exceedsBelow(scope{}, root) }
+	if slices.ContainsFunc(roots, wasRead) || !strings.HasPrefix(c.Basis, now.reader()) {
+		return nil
+	}
+	next := *c
+	next.Basis = now.coverage().Basis
+	return &next
 }
 
 // storedCoverage returns the coverage of a stream, or nil.
