@@ -58,6 +58,10 @@ var wholeBugs = []struct {
 		`if BUG { _ = stream.DeleteConsumer(ctx, "worker") }`, fails(teams.Places),
 	},
 	{
+		"mirror-splits-a-transaction", "sdk/mirror/host.go", "if len(changes) > 0 {",
+		"if BUG && len(changes) > 1 { _ = send(Update{Changes: changes[:1]}) }", fails(teams.Sums),
+	},
+	{
 		"removed-space-is-readable", "core/keychecker.go", "oldest := int64(math.MaxInt64)",
 		"if BUG { return nil }", fails(teams.RemovedSpace),
 	},

@@ -126,6 +126,7 @@ func (c *cluster) launch(n *node, membership ...string) error {
 	if c.whole != nil {
 		args = append(args, c.whole.flags(n)...)
 		published += "," + teams.Root + "/*/values/*," + teams.Root + "/*/bulk/*," + teams.Root + "/*/marker," + teams.PrivateNode
+		published += "," + teams.BankPaths
 	} else if c.spare != nil {
 		args = append(args, "--auth.super="+superHash)
 	}

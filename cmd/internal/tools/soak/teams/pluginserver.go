@@ -8,6 +8,7 @@ import (
 	"net"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/mirror"
 	"github.com/grove-coordination/grove/sdk/plugin"
 )
 
@@ -20,7 +21,7 @@ type Plugin struct {
 }
 
 type pluginRequest struct {
-	Verb, Path string // put, get or watch; a login has the user in Path, and the secret in Data
+	Verb, Path string // put, get, watch or mirror; a login has the user in Path, and the secret in Data
 	Data       []byte
 }
 
@@ -93,6 +94,10 @@ func (c *pluginClient) answer(ctx context.Context, tree *sdk.ReopeningCaller, re
 		return c.reply(result.Data, err)
 	case "watch":
 		return c.follow(ctx, request.Path)
+	case "mirror":
+		return mirror.Keep(ctx, mirror.HostAs(c.host, c.who), request.Path, func(u mirror.Update) error {
+			return c.reply(json.Marshal(mirroredState{u.Zxid, u.Nodes}))
+		})
 	}
 	return fmt.Errorf("%q is no request", request.Verb)
 }

@@ -18,6 +18,7 @@ const (
 	Streams  Check = "team streams"
 	Places   Check = "places"
 	Rules    Check = "rules"
+	Sums     Check = "sums"
 	Logins   Check = "logins"
 	Digests  Check = "digests"
 	Memory   Check = "memory"

@@ -40,6 +40,7 @@ type Teams struct {
 	Gaps atomic.Int64 // that consumers have got after their first write
 
 	teams   []*team
+	bank    *team // no fault replaces its account or space
 	users   []*user
 	stopped func() bool // reports whether the clients have been stopped; Start sets it
 	turn    int         // chooses the team of the next fault
@@ -62,6 +63,7 @@ func SetUp(config Config) (*Teams, error) {
 		return nil, err
 	}
 	var group errgroup.Group
+	group.Go(ts.addBank)
 	for i := range count {
 		t := &team{all: ts, index: i, name: fmt.Sprint("team", i+1)}
 		ts.teams = append(ts.teams, t)
@@ -94,9 +96,10 @@ func (ts *Teams) run(commands ...command) error {
 }
 
 // Start starts a writer and a watcher for each team and protocol. Across the teams, every protocol watches every other.
-// Each team also gets a consumer in each of its two streams.
+// Each team also gets a consumer in each of its two streams. The bank gets its writers and mirrors.
 func (ts *Teams) Start(ctx context.Context, clients *sync.WaitGroup) {
 	ts.stopped = func() bool { return ctx.Err() != nil }
+	ts.startBank(ctx, clients)
 	for _, t := range ts.teams {
 		for i, p := range protocols {
 			secret := secretKind((t.index + i) % 2)
