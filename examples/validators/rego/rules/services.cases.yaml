@@ -14,3 +14,5 @@ cases:
 - {delete: /shop/services/web, expect: deny, reason: only the deployer may delete /shop/services/web}
 - {delete: /shop/services/web, as: ["ip:10.0.0.1"], expect: admit}
 - {name: a repair, tree: {/shop/services/bad: "{"}, set: /shop/services/bad, data: {replicas: 1}, expect: admit}
+- {tree: {/shop/services/db: {pool: small}}, delete: /shop/pools/small, as: ["ip:10.0.0.1"], expect: deny, reason: db uses this pool}
+- {tree: {/shop/services/db: {pool: small}}, multi: [{delete: /shop/pools/small}, {delete: /shop/services/db}], as: ["ip:10.0.0.1"], expect: admit}

@@ -18,3 +18,10 @@ deny contains sprintf("only the deployer may delete %s", [grove.write().path]) i
 	grove.operation() == "delete"
 	not "ip:10.0.0.1" in grove.write().identities
 }
+
+deny contains sprintf("the service %s uses this pool", [name]) if {
+	grove.operation() == "delete"
+	not grove.exists(grove.write().path)
+	some name in grove.children("/shop/services")
+	grove.write().path == sprintf("/shop/pools/%s", [grove.get(sprintf("/shop/services/%s", [name])).pool])
+}

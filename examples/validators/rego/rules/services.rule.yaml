@@ -1,4 +1,4 @@
-paths: [/shop/services/*]
+paths: [/shop/services/*, /shop/pools/*]
 module: rego.wasm
 settings: services.rego
 reads: tree
