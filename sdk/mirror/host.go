@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -69,19 +70,24 @@ type progress struct {
 	clock asof.Clock
 	asked time.Time // when the copy has last asked for the end of the change log
 	last  int64     // that end; negative if the member did not serve
+
+	checked int64 // no ACL in the subtree changes between the copy and this zxid
 }
 
 // send is a Source. A feed that is only interrupted continues without a new snapshot.
 func (r reader) send(ctx context.Context, root string, send func(Update) error) error {
-	p := &progress{asked: time.Now()}
+	p := &progress{}
+	r.askForEnd(ctx, p) // a member without a quorum gives snapshots too
 	nodes, zxid, err := r.load(ctx, root)
 	if err != nil {
 		return err
 	}
-	if err := send(Update{Fresh: true, Changes: nodes, Zxid: zxid, AsOf: p.clock.Next(p.asked)}); err != nil {
+	p.want.From = zxid
+	fresh := Update{Fresh: true, Changes: nodes, Zxid: zxid, AsOf: p.clock.Next(time.Time{})}
+	p.confirm()
+	if err := send(fresh); err != nil {
 		return err
 	}
-	p.want.From = zxid
 	pattern := sdk.JoinPath(root, "**")
 	if _, err := sdk.ParseGlob(pattern); err == nil && !strings.Contains(root, "*") {
 		p.want.Paths = []string{pattern}
@@ -89,7 +95,7 @@ func (r reader) send(ctx context.Context, root string, send func(Update) error) 
 	for {
 		var failed error
 		err := r.read(ctx, root, p, func(u Update) error { failed = send(u); return failed })
-		interrupted := errors.Is(err, sdk.ErrNotServing) || errors.Is(err, sdk.ErrSessionClosed)
+		interrupted := errors.Is(err, sdk.ErrNotServing) || errors.Is(err, sdk.ErrSessionClosed) || errors.Is(err, sdk.CodeQuotaExceeded)
 		if failed != nil || !interrupted || final(err) || ctx.Err() != nil {
 			return err
 		}
@@ -126,13 +132,23 @@ func (r reader) read(ctx context.Context, root string, p *progress, send func(Up
 	} else if err != nil {
 		return err
 	}
-	defer feed.Close()
+	closeFeed := sync.OnceValue(feed.Close)
+	defer closeFeed()
 	for page := make([]sdk.Transaction, batch); ; {
-		r.confirm(ctx, p)
+		if p.want.From >= p.last && time.Since(p.asked) >= confirmInterval {
+			r.askForEnd(ctx, p)
+		}
+		p.confirm()
 		waiting, stop := context.WithTimeout(ctx, confirmInterval)
 		n, ended := feed.Next(waiting, page)
 		stop()
-		if err := r.checkACLs(ctx, root, p.want.Paths, page[:n]); err != nil {
+		err := r.checkACLs(ctx, root, p, page[:n])
+		for errors.Is(err, sdk.CodeQuotaExceeded) && ctx.Err() == nil { // the check needs the slot of this feed
+			ended, _ = err, closeFeed()
+			sleep(ctx, firstPause)
+			err = r.checkACLs(ctx, root, p, page[:n])
+		}
+		if err != nil {
 			return err
 		}
 		for _, txn := range page[:n] {
@@ -152,14 +168,16 @@ func (r reader) read(ctx context.Context, root string, p *progress, send func(Up
 	}
 }
 
-// confirm asks for the end of the change log once in each interval, and confirms the copy when it has come so far.
-func (r reader) confirm(ctx context.Context, p *progress) {
-	if now := time.Now(); p.want.From >= p.last && now.Sub(p.asked) >= confirmInterval {
-		p.asked, p.last = now, -1
-		if status, err := r.status(ctx); err == nil && status.Serving {
-			p.last = status.Last
-		}
+// askForEnd notes the end of the change log.
+func (r reader) askForEnd(ctx context.Context, p *progress) {
+	p.asked, p.last = time.Now(), -1
+	if status, err := r.status(ctx); err == nil && status.Serving {
+		p.last = status.Last
 	}
+}
+
+// confirm confirms the copy if it has reached the noted end of the change log.
+func (p *progress) confirm() {
 	if p.last >= 0 && p.want.From >= p.last {
 		p.clock.Confirm(p.asked)
 	}
@@ -167,7 +185,7 @@ func (r reader) confirm(ctx context.Context, p *progress) {
 
 // checkACLs returns errACL if a client's copy needs a new snapshot instead of a page of transactions. It also looks at the
 // changes after the page, because an ACL hides the earlier changes of its node too.
-func (r reader) checkACLs(ctx context.Context, root string, paths []string, page []sdk.Transaction) error {
+func (r reader) checkACLs(ctx context.Context, root string, p *progress, page []sdk.Transaction) error {
 	hasChanges := func(txn sdk.Transaction) bool { return len(txn.Changes) > 0 }
 	hasACL := func(txn sdk.Transaction) bool {
 		return slices.ContainsFunc(txn.Changes, func(c sdk.Change) bool { return c.Kind == sdk.ACLChanged && sdk.Below(c.Path, root) })
@@ -178,7 +196,7 @@ func (r reader) checkACLs(ctx context.Context, root string, paths []string, page
 	if slices.ContainsFunc(page, hasACL) {
 		return errACL
 	}
-	want := sdk.Following{From: page[len(page)-1].Zxid, Paths: paths, Kinds: []sdk.ChangeKind{sdk.ACLChanged}}
+	want := sdk.Following{From: max(page[len(page)-1].Zxid, p.checked), Paths: p.want.Paths, Kinds: []sdk.ChangeKind{sdk.ACLChanged}}
 	status, err := r.status(ctx)
 	if err != nil || status.Last <= want.From {
 		return err
@@ -193,6 +211,7 @@ func (r reader) checkACLs(ctx context.Context, root string, paths []string, page
 		if hasACL(later[0]) {
 			return errACL
 		}
+		p.checked = max(p.checked, later[0].Zxid)
 	}
 	return err
 }

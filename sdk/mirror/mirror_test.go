@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -344,5 +345,81 @@ func TestCopyOfClientIgnoresOtherSpaces(t *testing.T) {
 		s.expect(1, "/app=1")
 		s.manage(access.Request{Do: access.RemoveSpace, Name: "team", Force: true})
 		s.expect(1, "/app=1")
+	})
+}
+
+// fewFeeds is a host that limits the open feeds of clients, as the host of a plugin does.
+type fewFeeds struct {
+	*sdktest.Faults
+	free atomic.Int32
+}
+
+type countedFeed struct {
+	sdk.Feed
+	of *fewFeeds
+}
+
+func (h *fewFeeds) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+	if h.free.Load() == 0 {
+		return nil, sdk.CodeQuotaExceeded
+	}
+	feed, err := h.Faults.FollowAs(ctx, who, want)
+	if err == nil {
+		h.free.Add(-1)
+	}
+	return countedFeed{feed, h}, err
+}
+
+func (f countedFeed) Close() error {
+	f.of.free.Add(1)
+	return f.Feed.Close()
+}
+
+func TestCopyOfClientSearchesForACLsOnceWhileItCatchesUp(t *testing.T) {
+	for slots, wantFeeds := range map[int32]int{2: 2, 1: 3} {
+		play(t, func(s *story) {
+			s.put("/app", "")
+			host, resume := &fewFeeds{Faults: s.faults}, make(chan struct{})
+			host.free.Store(slots)
+			s.keep(func(ctx context.Context, root string, send func(mirror.Update) error) error {
+				return mirror.HostAs(host, nil)(ctx, root, func(u mirror.Update) error { <-resume; return send(u) })
+			}, "/app")
+			s.settle()
+			for i := range 1000 { // four pages
+				s.put("/app", fmt.Sprint(i))
+			}
+			close(resume)
+			s.expect(1, "/app=999")
+			if got := s.faults.Counts().Followed; got != wantFeeds {
+				s.Errorf("with %d slots, the copy has opened %d feeds, want %d", slots, got, wantFeeds)
+			}
+		})
+	}
+}
+
+// noQuorum is a host that gives snapshots although it does not serve, as a member without a quorum does.
+type noQuorum struct {
+	*sdktest.Faults
+	member sdk.Host
+}
+
+func (h noQuorum) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
+	return sdk.Complete(h.member).Snapshot(ctx, path)
+}
+
+func TestCopyThatStartsInAnOutageIsUnconfirmed(t *testing.T) {
+	play(t, func(s *story) {
+		s.put("/app", "1")
+		elected := s.faults.ChangeLeader()
+		s.keep(mirror.Host(noQuorum{s.faults, s.server.Host()}), "/app")
+		s.expect(1, "/app=1")
+		if at := s.update(0).AsOf(); !at.IsZero() {
+			s.Errorf("without a quorum, the copy is confirmed at %v", at)
+		}
+		elected()
+		s.settle()
+		if age := time.Since(s.update(0).AsOf()); age > 3*time.Second {
+			s.Errorf("after the election, the age is %v", age)
+		}
 	})
 }

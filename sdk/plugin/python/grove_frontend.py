@@ -614,6 +614,9 @@ class Update(collections.namedtuple("Update", "fresh changes nodes")):
         return time.monotonic() - self.confirmed
 
 
+_QUOTA_EXCEEDED = -125
+
+
 class _Mirror:
     """The state of Host.mirror."""
 
@@ -624,6 +627,7 @@ class _Mirror:
         self.nodes, self.zxid = {}, None  # zxid is None while the copy needs a snapshot
         self.latest = None  # the latest update
         self.asked, self.last = 0.0, -1  # when the copy has asked for the end of the change log, and that end or -1
+        self.checked: int = 0  # no ACL in the subtree changes between the copy and this zxid
         self.feed_checks_rights = reader is not None  # until the server turns out to be too old for that
         self.rights = None  # the call that such a server answers when the reader's rights change
 
@@ -674,10 +678,13 @@ class _Mirror:
     def confirm(self) -> None:
         """Asks for the end of the change log once a second, and confirms the copy when it has come so far."""
         if self.zxid >= self.last and time.monotonic() - self.asked >= 1:
-            asked, status = time.monotonic(), self.host.status()
-            self.asked, self.last = asked, status.last if status.serving else -1
+            self.ask_for_end()
         if 0 <= self.last <= self.zxid:
             self.latest.confirmed = self.asked
+
+    def ask_for_end(self) -> None:
+        asked, status = time.monotonic(), self.host.status()
+        self.asked, self.last = asked, status.last if status.serving else -1
 
     def update(self, fresh: bool, changes: list, confirmed: float) -> Update:
         self.latest = Update(fresh, changes, self.nodes)
@@ -686,11 +693,12 @@ class _Mirror:
 
     def load(self):
         self.await_rights()  # before the snapshot, so that no later change is missed
-        self.asked, self.last = time.monotonic(), -1
+        self.ask_for_end()  # a member without a quorum gives snapshots too
+        self.checked = 0
         with contextlib.closing(self.host.snapshot(self.root, self.reader)) as snapshot:
             changes = list(snapshot)
         self.nodes, self.zxid = {c.path.decode(): c.data for c in changes}, snapshot.zxid
-        return self.update(True, changes, self.asked)
+        return self.update(True, changes, self.asked if 0 <= self.last <= self.zxid else float("-inf"))
 
     def inside(self, transaction: "pb.Transaction") -> list:
         return [c for c in transaction.changes if (c.path.decode() + "/").startswith(self.below)]
@@ -700,21 +708,34 @@ class _Mirror:
         changes = [c for transaction in transactions for c in self.inside(transaction)]
         if any(c.kind == ACL_CHANGED for c in changes):
             return True
-        if not changes or (last := self.host.status().last) <= transactions[-1].zxid:
+        if not changes or (last := self.host.status().last) <= (after := max(transactions[-1].zxid, self.checked)):
             return False
-        with contextlib.closing(self.host.follow(transactions[-1].zxid, self.paths, [ACL_CHANGED], reader=self.reader)) as feed:
+        with contextlib.closing(self.host.follow(after, self.paths, [ACL_CHANGED], reader=self.reader)) as feed:
             for transaction in feed.until(self.stop):
-                if self.inside(transaction) or transaction.zxid >= last:
-                    return bool(self.inside(transaction))
+                if self.inside(transaction):
+                    return True
+                self.checked = transaction.zxid
+                if self.checked >= last:
+                    return False
         return True  # the copy stops
 
     def follow(self):
         rights_after = self.zxid if self.feed_checks_rights else None
         with contextlib.closing(self.host.follow(self.zxid, self.paths, reader=self.reader, rights_after=rights_after)) as feed:
             for transactions in feed._frames(self):
-                if self.reader is not None and self.has_acl(transactions):  # an ACL may hide or reveal nodes
-                    self.zxid = None
-                    return
+                closed = False
+                while self.reader is not None:
+                    try:
+                        if self.has_acl(transactions):  # an ACL may hide or reveal nodes
+                            self.zxid = None
+                            return
+                        break
+                    except Failed as e:
+                        if e.code != _QUOTA_EXCEEDED or self.stop.is_set():
+                            raise
+                        feed.close()  # the check needs the slot of this feed
+                        closed = True
+                        self.stop.wait(0.1)
                 for transaction in transactions:
                     changes = [c for c in self.inside(transaction) if c.kind != ACL_CHANGED]
                     for change in changes:
@@ -725,6 +746,8 @@ class _Mirror:
                     self.zxid = transaction.zxid
                     if changes:
                         yield self.update(False, changes, self.latest.confirmed)
+                if closed:
+                    return
 
 
 class Host:

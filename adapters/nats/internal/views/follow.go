@@ -176,7 +176,7 @@ func (w *view) readForCopy(ctx context.Context, q followRequest, at message.Posi
 	p, err := w.readPage(ctx, q, at, status.Last)
 	end, _ := parsePosition(p.After)
 	if err == nil && len(p.Messages) > 0 {
-		err = w.checkLaterACLs(q.Path, end.ResumeAfter())
+		err = w.checkLaterACLs(rights, end.ResumeAfter())
 	}
 	if err == nil && p.After != unmoved.After {
 		err = w.host.confirm(w.life, rights)
@@ -184,6 +184,8 @@ func (w *view) readForCopy(ctx context.Context, q followRequest, at message.Posi
 	switch {
 	case errors.Is(err, errLaterACL), errors.Is(err, sdk.ErrCompacted):
 		return gap(), nil
+	case errors.Is(err, errUnfinished): // the next request continues the search
+		return unmoved, nil
 	case errors.Is(err, errRightsChanged): // the next request finds out whether that concerns the copy
 		return unmoved, nil
 	}
