@@ -180,3 +180,26 @@ func TestRemovalOfAnotherSpaceGivesAGapOnlyToItsReaders(t *testing.T) {
 		})
 	}
 }
+
+// A team adds a path, and only then starts the workers for it. The gap tells them to look for the nodes that they lack.
+func TestConsumerThatIsDeclaredAfterAGainGetsTheGap(t *testing.T) {
+	for _, added := range []string{"/open", "/blue"} { // the space at /blue was removed earlier
+		t.Run(added[1:], func(t *testing.T) {
+			natstest.Run(t, func(t *testing.T) {
+				o := openTeams(t, nil)
+				o.write("/open/a", "present")
+				o.write("/blue/a", "present")
+				o.setStream("ann", "/red")
+				ann := o.connect("ann")
+				worker := declare(t, ann, "worker", "grove.*.red.>", "grove.gap")
+				o.write("/red/a", "1")
+				takes(t, worker, "created.red.a=1")
+				o.do(access.Request{Do: access.RemoveSpace, Name: "blue", Force: true})
+				natstest.Settle()
+				o.setStream("ann", "/red", added)
+				keepsValues(t, ann, "1", "present")
+				takes(t, declare(t, ann, "pool", "grove.created.open.>", "grove.created.blue.>", "grove.gap"), "gap=")
+			})
+		})
+	}
+}

@@ -15,11 +15,14 @@ type Gain interface {
 	Includes(path string) bool
 	// Overlaps reports whether a node at or below root may have become readable.
 	Overlaps(root string) bool
+	// OnlyRemovedSpaces reports whether the whole gain comes from the removal of other teams' spaces.
+	OnlyRemovedSpaces() bool
 }
 
 // publishGain publishes a gap, and those nodes of a snapshot that have become readable. The gap announces no snapshot,
-// and no end marker follows, because a reader would then drop all other nodes from its copy. There is no gap if the
-// consumers that would get it ask only for other subtrees.
+// and no end marker follows, because a reader would then drop all other nodes from its copy. The removal of another
+// team's space gives no gap if the consumers ask only for other subtrees. Any other gain does, because the team may be about
+// to declare a consumer for the new nodes.
 func (f *follower) publishGain(ctx context.Context, snapshot sdk.Snapshot, gain Gain) error {
 	if err := f.completeAudience(ctx); err != nil {
 		return err
@@ -28,7 +31,8 @@ func (f *follower) publishGain(ctx context.Context, snapshot sdk.Snapshot, gain 
 	f.audience.subjects = slices.DeleteFunc(f.audience.subjects, func(subject string) bool {
 		return !gain.Overlaps(message.GapRoot(f.Format.Prefix, subject))
 	})
-	if roots := f.audience.roots; len(roots) > 0 && len(f.audience.subjects) == 0 && !slices.ContainsFunc(roots, gain.Overlaps) {
+	roots := f.audience.roots
+	if gain.OnlyRemovedSpaces() && len(roots) > 0 && len(f.audience.subjects) == 0 && !slices.ContainsFunc(roots, gain.Overlaps) {
 		f.position = message.After(snapshot.Zxid())
 	} else {
 		f.counters.gaps.Add(1)

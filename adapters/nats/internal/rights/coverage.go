@@ -3,12 +3,14 @@ package rights
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
@@ -23,8 +25,11 @@ type coverage struct {
 	Now     scope  `json:"now"`
 
 	// While the stream has this mark, its readers lack only the nodes that one of the former scopes excludes.
-	Mark   string  `json:"mark,omitempty"`
-	Former []scope `json:"former,omitempty"`
+	Mark    string  `json:"mark,omitempty"`
+	Former  []scope `json:"former,omitempty"`
+	Removal bool    `json:"removal,omitempty"` // only the removal of spaces has added those nodes
+
+	nextIsRemoval bool // the same for the gain that storeIn is about to add
 }
 
 func (r Record) coverage() coverage {
@@ -46,6 +51,12 @@ func (c *coverage) afterForfeit(roots []string, now Record) *coverage {
 	}
 	next := *c
 	next.Basis = now.coverage().Basis
+	opened := scope{Subtrees: maps.Clone(c.Now.Subtrees), Keys: c.Now.Keys} // what the removal alone makes readable
+	for _, root := range roots {
+		parent, _ := sdk.SplitPath(hashPath(root))
+		opened.Subtrees[hashPath(root)] = c.Now.includesHashed(parent)
+	}
+	next.nextIsRemoval = !now.scope().exceedsBelow(opened, "/")
 	return &next
 }
 
@@ -53,7 +64,7 @@ func (c *coverage) afterForfeit(roots []string, now Record) *coverage {
 func storedCoverage(config jetstream.StreamConfig) *coverage {
 	var c coverage
 	err := json.Unmarshal([]byte(config.Metadata[metadataCoverage]), &c)
-	if err != nil || c.Version != fmt.Sprint(Stored(config)) {
+	if err != nil || c.Now.Subtrees == nil || c.Version != fmt.Sprint(Stored(config)) {
 		return nil
 	}
 	return &c
@@ -82,6 +93,7 @@ func (r Record) storeIn(config jetstream.StreamConfig, before *coverage, gap boo
 	}
 	if partial {
 		next.Mark = publisher.Mark(config)
+		next.Removal = next.Mark != "" && (pending == "" || before.Removal) && (!gap || before.nextIsRemoval)
 		if pending != "" {
 			next.Former = slices.Clone(before.Former)
 		}
@@ -114,3 +126,6 @@ func (c coverage) Includes(path string) bool {
 func (c coverage) Overlaps(root string) bool {
 	return slices.ContainsFunc(c.Former, func(s scope) bool { return c.Now.exceedsBelow(s, root) })
 }
+
+// OnlyRemovedSpaces implements publisher.Gain.
+func (c coverage) OnlyRemovedSpaces() bool { return c.Removal }
