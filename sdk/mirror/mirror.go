@@ -21,6 +21,9 @@ import (
 )
 
 // Update is one step of a copy. It leads to a state that the readable nodes have had, and never into a transaction.
+//
+// The sources [Client] and [Sessions] have an exception. If writers keep overtaking their reads, and the server cannot send
+// all changed nodes in one reply, an update can lack single writes up to its Zxid. A later update has them.
 type Update struct {
 	// Fresh says that the copy has started again, as it does at first. Changes then creates every node that exists.
 	// Drop all that you have derived from earlier updates, because nodes may have vanished without a change.
@@ -34,7 +37,7 @@ type Update struct {
 	Zxid int64
 	// AsOf returns the last time at which the server has confirmed this update as current. That time advances until the next
 	// update, and stands still in an outage. Any goroutine may call AsOf. It returns the zero time if the source cannot tell.
-	AsOf func() time.Time
+	AsOf func() time.Time `json:"-"`
 	// Version is a zxid up to which the copy has every change, or 0 without [Sessions.Versions]. Two copies of the same
 	// nodes can have different versions. It never falls within a session.
 	Version int64

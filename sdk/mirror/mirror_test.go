@@ -2,6 +2,7 @@ package mirror_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -422,4 +423,10 @@ func TestCopyThatStartsInAnOutageIsUnconfirmed(t *testing.T) {
 			s.Errorf("after the election, the age is %v", age)
 		}
 	})
+}
+
+func TestUpdateCanBeWrittenAsJSON(t *testing.T) {
+	if _, err := json.Marshal(mirror.Update{AsOf: time.Now}); err != nil {
+		t.Error(err)
+	}
 }

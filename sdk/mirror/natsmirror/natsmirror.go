@@ -194,7 +194,7 @@ func (s *subtree) follow(ctx context.Context, conn *nats.Conn) error {
 		return err
 	}
 	for at := (position{next: s.start.Sequence}); ; {
-		if err := s.fetch(ctx, stream, consumer, &at); err != nil {
+		if err := s.fetch(ctx, conn, stream, consumer, &at); err != nil {
 			return err
 		}
 	}
@@ -207,7 +207,7 @@ type position struct {
 }
 
 // fetch sends the next changes, if it is sure that none before them is missing.
-func (s *subtree) fetch(ctx context.Context, stream jetstream.Stream, consumer jetstream.Consumer, at *position) error {
+func (s *subtree) fetch(ctx context.Context, conn *nats.Conn, stream jetstream.Stream, consumer jetstream.Consumer, at *position) error {
 	began := time.Now()
 	before, err := within(ctx, consumer.Info) // fails if the consumer's server has died
 	if err != nil {
@@ -234,7 +234,7 @@ func (s *subtree) fetch(ctx context.Context, stream jetstream.Stream, consumer j
 		at.next = meta.Sequence.Stream + 1
 	}
 	if s.complete() < len(s.held) {
-		if err := s.findEnd(ctx, stream, at.next); err != nil {
+		if err := s.findEnd(ctx, conn, at.next); err != nil {
 			return err
 		}
 	}
@@ -250,21 +250,39 @@ func (s *subtree) fetch(ctx context.Context, stream jetstream.Stream, consumer j
 	return s.release(began, shown >= before.Delivered.Consumer+before.NumPending)
 }
 
+// storedMessage is JetStream's reply to a request for one message.
+type storedMessage struct {
+	Message *struct{ Hdrs []byte } // nil if no message matches
+	Error   *jetstream.APIError
+}
+
+func (m storedMessage) err() error {
+	if m.Error == nil || m.Error.ErrorCode == jetstream.JSErrCodeMessageNotFound {
+		return nil
+	}
+	return m.Error
+}
+
 // findEnd completes the open transaction if the stream has its end, and the filters hide all messages from next on.
-func (s *subtree) findEnd(ctx context.Context, stream jetstream.Stream, next uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	last, err := stream.GetLastMsgForSubject(ctx, ">")
+// It asks the stream's leader. With allow_direct, nats.go would ask any replica, which may lack the rest of the transaction.
+func (s *subtree) findEnd(ctx context.Context, conn *nats.Conn, next uint64) error {
+	subject := "$JS.API.STREAM.MSG.GET." + s.start.Stream
+	last, err := ask[storedMessage](ctx, conn, subject, map[string]any{"last_by_subj": ">"})
 	if err != nil {
 		return err
 	}
-	if zxid, ends := placeOf(last.Header); zxid < s.open {
+	var header nats.Header
+	if last.Message != nil {
+		header, _ = nats.DecodeHeadersMsg(last.Message.Hdrs) // a message without headers has no zxid
+	}
+	if zxid, ends := placeOf(header); zxid < s.open {
 		return errors.New("the last message of the stream does not show whether a transaction is complete")
 	} else if zxid == s.open && !ends {
 		return nil
 	}
 	for _, filter := range s.start.Subjects {
-		if _, err := stream.GetMsg(ctx, next, jetstream.WithGetMsgSubject(filter)); !errors.Is(err, jetstream.ErrMsgNotFound) {
+		unread, err := ask[storedMessage](ctx, conn, subject, map[string]any{"seq": next, "next_by_subj": filter})
+		if err != nil || unread.Message != nil {
 			return err
 		}
 	}

@@ -35,7 +35,7 @@ const (
 	maxQueued    = 1 << 20         // bytes of the requests of copies that have found no place
 
 	pageBytes     = 512 << 10 // a page is larger only if it has one message, or one transaction for a copy
-	wholeBytes    = 4 << 20   // of the largest transaction that a copy gets in one page
+	wholeBytes    = 1 << 20   // of the largest transaction that a copy gets in one page, within its timeout on a slow link
 	maxText       = 1 << 20   // bytes of a body that is sent as text, in which a byte may become six
 	headerReserve = 512 << 10 // bytes of a reply for all but the largest body
 )
