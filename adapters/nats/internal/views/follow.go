@@ -55,7 +55,7 @@ type followRequest struct {
 type page struct {
 	After    string            `json:"after"` // for the next request
 	Messages []json.RawMessage `json:"messages"`
-	Current  bool              `json:"current"` // the reader now has every change from before its request
+	Current  *bool             `json:"current,omitempty"` // only for a copy: it now has every change from before its request
 }
 
 // pageMessage is an element of page.Messages.
@@ -136,8 +136,10 @@ func (w *view) answerFollow(memory budget.Reserver, q followRequest, at *message
 	if err != nil {
 		return service.ErrorReply(sdk.CodeConnectionLoss, err.Error())
 	}
-	end, _ := parsePosition(p.After)
-	p.Current = status.Serving && end.ResumeAfter() >= status.Last
+	if q.Path != "" {
+		end, _ := parsePosition(p.After)
+		p.Current = new(status.Serving && end.ResumeAfter() >= status.Last)
+	}
 	return &nats.Msg{Data: mustMarshal(p)}
 }
 
