@@ -64,7 +64,7 @@ func (r *Record) Watch(hello *tls.ClientHelloInfo, config *tls.Config) {
 }
 
 func (r *Record) note(chain []*x509.Certificate, conn net.Conn) {
-	// The last item of a chain is the authority, which has a warning of its own.
+	// The last item of a chain is the authority, which has a separate warning.
 	next := slices.MinFunc(chain[:max(len(chain)-1, 1)], func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 	lifetime, now := next.NotAfter.Sub(next.NotBefore), time.Now()
 	if lifetime < shortLifetime {

@@ -42,7 +42,7 @@ type standby struct {
 
 	ours, theirs string // the cluster of the server, and that of the file changes
 	changes      string
-	abandoned    string // the file changes when this follower last took over; it does not tell who writes now
+	abandoned    string // the file changes when this follower last took over; it does not identify the present writer
 	listed       bool   // the store has answered once
 	isCovered    bool   // another follower of our cluster was seen to run
 	told         string // the last note

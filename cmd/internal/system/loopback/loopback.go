@@ -68,7 +68,7 @@ type accepted struct {
 func (p *pair) pass(from net.Listener) {
 	for p.open.Err() == nil {
 		conn, err := from.Accept()
-		if err == nil && from == p.second { // nobody shares the address yet, and a wrapper would hide the socket from the ports
+		if err == nil && from == p.second { // the address is not shared yet, and a wrapper would hide the socket from the ports
 			conn.RemoteAddr().(*net.TCPAddr).IP = p.Addr().(*net.TCPAddr).IP
 		}
 		select {
