@@ -38,6 +38,16 @@ func (m *member) lead() {
 // apply applies the first transaction, which happens now.
 func (m *member) apply() Line {
 	m.zxid.Store(1)
+	return m.line()
+}
+
+// applyAndWrite writes the line within the transaction, so no question sees the zxid without the line.
+func (m *member) applyAndWrite() {
+	m.Write(m.line())
+	m.zxid.Store(1)
+}
+
+func (m *member) line() Line {
 	return Line{Zxid: 1, Time: time.Now().UnixMilli(), Write: func() { m.lines.Add(1) }}
 }
 
@@ -46,11 +56,11 @@ func TestOneMemberWritesTheLine(t *testing.T) {
 		story func(a, b *member)
 		a, b  int64
 	}{
-		"the follower knows the client":    {func(a, b *member) { a.lead(); b.Write(b.apply()); a.Offer(a.apply()) }, 0, 1},
+		"the follower knows the client":    {func(a, b *member) { a.lead(); b.applyAndWrite(); a.Offer(a.apply()) }, 0, 1},
 		"the follower has forgotten it":    {func(a, b *member) { a.lead(); b.leaderTerm.Store(1); b.Offer(b.apply()); a.Offer(a.apply()) }, 1, 0},
 		"the follower is dead":             {func(a, b *member) { a.lead(); b.dead.Store(true); a.Offer(a.apply()) }, 1, 0},
 		"the follower never applies it":    {func(a, _ *member) { a.lead(); a.Offer(a.apply()) }, 1, 0},
-		"the follower applies it late":     {func(a, b *member) { a.lead(); a.Offer(a.apply()); time.Sleep(patience / 2); b.Write(b.apply()) }, 0, 1},
+		"the follower applies it late":     {func(a, b *member) { a.lead(); a.Offer(a.apply()); time.Sleep(patience / 2); b.applyAndWrite() }, 0, 1},
 		"a follows a leader that has died": {func(a, b *member) { b.dead.Store(true); a.Offer(a.apply()); time.Sleep(time.Hour); a.lead() }, 1, 0},
 		"another member becomes leader": {func(a, _ *member) {
 			a.Offer(a.apply())
