@@ -28,7 +28,9 @@ fails 'line 3: ' 'deny contains msg if { input.a; msg := "a" }' 'warn["b"] { inp
 fails 'line 2: ' 'deny contains "a" if { input.a; misspelled > 1 }'
 fails 'line 2: expecting' 'deny[msg] {' 'input.a ==' '}'
 fails 'line 2: string interpolation is not supported' 'deny contains $"{input.a} is wrong" if input.a'
+# shellcheck disable=SC2016 # the dollar sign is Rego's
 fails 'line 3: string interpolation is not supported' 'deny contains msg if {' 'msg := $`{input.a}`' '}'
+# shellcheck disable=SC2016
 fails 'line 2: invalid character' 'deny contains "a" if $a'
 fails 'the port is <undefined>' 'deny contains "a" if { print("the port is", input.port); not input.port }'
 fails 'no rule named deny' 'default allow := false'
