@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -46,12 +47,12 @@ func withNumbers(value any) any {
 
 func toJSON(value any) (string, error) {
 	text, err := json.Marshal(value)
-	return string(text), err
+	return string(text), cmp.Or(err, checkLength(len(text)))
 }
 
 func toJSONPretty(value any) (string, error) {
 	text, err := json.MarshalIndent(value, "", "  ")
-	return string(text), err
+	return string(text), cmp.Or(err, checkLength(len(text)))
 }
 
 func toYAML(value any) (string, error) {
@@ -59,5 +60,5 @@ func toYAML(value any) (string, error) {
 	encoder := yaml.NewEncoder(&text)
 	encoder.SetIndent(2)
 	err := errors.Join(encoder.Encode(value), encoder.Close())
-	return strings.TrimSuffix(text.String(), "\n"), err
+	return strings.TrimSuffix(text.String(), "\n"), cmp.Or(err, checkLength(text.Len()))
 }

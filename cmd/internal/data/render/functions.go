@@ -23,6 +23,11 @@ var functions = template.FuncMap{
 	"env":          os.Getenv,
 	"fail":         func(message string) (string, error) { return "", errors.New(message) },
 
+	"html":     limitedFunction(template.HTMLEscaper),
+	"js":       limitedFunction(template.JSEscaper),
+	"urlquery": limitedFunction(template.URLQueryEscaper),
+	"println":  limitedFunction(fmt.Sprintln),
+
 	"print":  sprint,
 	"printf": sprintf,
 	"eq":     equalsAny,
@@ -40,6 +45,9 @@ func join(separator string, list any) (string, error) {
 	}
 	if items.Kind() != reflect.Slice || valueOf(list) != nil {
 		return "", fmt.Errorf("join needs a list, not %s", kindOf(list))
+	}
+	if (items.Len()-1)*len(separator) > maxOutput {
+		return "", errTooLong
 	}
 	texts := make([]string, items.Len())
 	for i := range texts {
@@ -83,9 +91,16 @@ func sprintf(format string, operands ...any) (string, error) {
 }
 
 // limited stops a loop that grows a variable without any output.
-func limited(text string) (string, error) {
-	if len(text) > maxOutput {
-		return "", errTooLong
+func limited(text string) (string, error) { return text, checkLength(len(text)) }
+
+func checkLength(bytes int) error {
+	if bytes > maxOutput {
+		return errTooLong
 	}
-	return text, nil
+	return nil
+}
+
+// limitedFunction limits the result of a function of text/template, because a pipeline can double a text in each command.
+func limitedFunction(f func(...any) string) func(...any) (string, error) {
+	return func(operands ...any) (string, error) { return limited(f(operands...)) }
 }

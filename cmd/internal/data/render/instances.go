@@ -23,11 +23,11 @@ type instance struct {
 // leaves out instances without a valid address, because templates put addresses into other programs' syntax.
 func (n *node) Instances() (instances []instance) {
 	for _, child := range n.Children() {
-		i, ok := parseInstance(n.tree.Data(child.name))
+		i, ok := parseInstance(readTree(n.of, n.of.tree.Data, child.name))
 		switch {
 		case !ok:
 		case !isHostPort(i.HostPort):
-			n.warnings[fmt.Sprintf("the template leaves out %q: %.100q is not a valid address", child.Path(), i.HostPort)] = true
+			n.of.warnings[fmt.Sprintf("the template leaves out %q: %.100q is not a valid address", child.Path(), i.HostPort)] = true
 		default:
 			instances = append(instances, i)
 		}

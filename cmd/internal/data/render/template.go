@@ -6,7 +6,6 @@
 package render
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,26 +13,17 @@ import (
 	"slices"
 	"strings"
 	"text/template"
-	"text/template/parse"
-	"time"
 )
 
-// Limits of one rendering.
-const (
-	maxOutput   = 64 << 20 // bytes
-	maxDuration = 10 * time.Second
-	maxWarnings = 10
-)
-
-var (
-	errTooLong = fmt.Errorf("the output of the template exceeds %d MiB", maxOutput>>20)
-	errTooSlow = fmt.Errorf("the template has not ended after %v; look for a long loop or a recursion", maxDuration)
-)
+// maxWarnings limits the warnings of one rendering.
+const maxWarnings = 10
 
 // Template is a parsed template. It is not safe for concurrent use.
 type Template struct {
 	parsed *template.Template
 	warned map[string]bool // the warnings of the last rendering
+
+	zeroLines map[int]bool // the lines that reportZeros has named
 }
 
 // Parse parses the text of a template. Errors contain the name.
@@ -46,47 +36,42 @@ func Parse(name, text string) (*Template, error) {
 		return nil, err
 	}
 	for _, t := range parsed.Templates() {
-		addEmptyWrites(t.Root)
+		instrumenter{text}.block(t.Root, 1, 0)
 	}
-	return &Template{parsed: parsed}, nil
+	return &Template{parsed: parsed, zeroLines: map[int]bool{}}, nil
 }
 
-// addEmptyWrites starts each block with an empty text. Only an error of the writer can stop text/template, so each round
-// of a loop and each recursive call must write.
-func addEmptyWrites(block *parse.ListNode) {
-	if block == nil {
-		return
-	}
-	for _, n := range block.Nodes {
-		var branch parse.BranchNode
-		switch n := n.(type) {
-		case *parse.IfNode:
-			branch = n.BranchNode
-		case *parse.RangeNode:
-			branch = n.BranchNode
-		case *parse.WithNode:
-			branch = n.BranchNode
-		}
-		addEmptyWrites(branch.List)
-		addEmptyWrites(branch.ElseList)
-	}
-	block.Nodes = slices.Insert(block.Nodes, 0, parse.Node(&parse.TextNode{NodeType: parse.NodeText}))
-}
-
-// Render returns the output for a tree. It calls warn with the warnings that the last rendering did not have.
+// Render returns the output for a tree. It calls warn with the warnings that the last rendering did not have. It returns
+// when ctx ends or the template exceeds a limit, whatever the template does, and nothing reads the tree afterwards.
 func (t *Template) Render(ctx context.Context, tree Tree, warn func(message string)) ([]byte, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, maxDuration, errTooSlow)
-	defer cancel()
-	out, warnings := output{ctx: ctx}, map[string]bool{}
-	err := t.parsed.Execute(&out, &node{tree: tree, name: ".", warnings: warnings})
-	if out.missing {
-		warnings[`the template has written "`+noValue+`" for a null or missing value; add: | default VALUE`] = true
+	r := &rendering{tree: tree, warnings: map[string]bool{}, zeroLines: map[int]bool{}}
+	ended, err := r.run(ctx, t.parsed)
+	if !ended {
+		return nil, err
 	}
-	t.report(warnings, warn)
-	if _, failed := errors.AsType[template.ExecError](err); failed && strings.Contains(err.Error(), "map has no entry for key") {
-		err = fmt.Errorf(`%w; for an optional key, write: index MAP "KEY" | default VALUE`, err)
+	if r.missing {
+		r.warnings[`the template has written "`+noValue+`" for a null or missing value; add: | default VALUE`] = true
 	}
-	return out.buffer.Bytes(), err
+	t.report(r.warnings, warn)
+	t.reportZeros(r.zeroLines, warn)
+	if _, failed := errors.AsType[template.ExecError](err); failed {
+		err = errors.New(strings.ReplaceAll(err.Error(), addedCall, ""))
+		if strings.Contains(err.Error(), "map has no entry for key") {
+			err = fmt.Errorf(`%w; for an optional key, write: index MAP "KEY" | default VALUE`, err)
+		}
+	}
+	return r.output.Bytes(), err
+}
+
+// reportZeros warns about the lines that have treated a document's 0 as false for the first time.
+func (t *Template) reportZeros(lines map[int]bool, warn func(string)) {
+	maps.DeleteFunc(lines, func(line int, _ bool) bool { return t.zeroLines[line] })
+	maps.Copy(t.zeroLines, lines)
+	if len(lines) > 0 {
+		numbers := strings.ReplaceAll(strings.Trim(fmt.Sprint(slices.Sorted(maps.Keys(lines))), "[]"), " ", ", ")
+		warn(fmt.Sprintf("the template %s treats a document's 0 as false in line %s, unlike Grove 0.7.0; to keep the 0, write "+
+			"{{VALUE | default FALLBACK}} instead of 'or' or 'with', or test with {{if ne VALUE nil}}", t.parsed.Name(), numbers))
+	}
 }
 
 func (t *Template) report(warnings map[string]bool, warn func(string)) {
@@ -98,26 +83,4 @@ func (t *Template) report(warnings map[string]bool, warn func(string)) {
 	if len(added) > maxWarnings {
 		warn(fmt.Sprintf("the template has %d more warnings", len(added)-maxWarnings))
 	}
-}
-
-// noValue is what text/template writes for nil.
-const noValue = "<no value>"
-
-// output collects the text of one rendering, and enforces its limits.
-type output struct {
-	ctx     context.Context
-	buffer  bytes.Buffer
-	missing bool // an action has written noValue
-}
-
-// Write implements io.Writer.
-func (o *output) Write(p []byte) (int, error) {
-	switch {
-	case o.ctx.Err() != nil:
-		return 0, context.Cause(o.ctx)
-	case o.buffer.Len()+len(p) > maxOutput:
-		return 0, errTooLong
-	}
-	o.missing = o.missing || string(p) == noValue
-	return o.buffer.Write(p)
 }

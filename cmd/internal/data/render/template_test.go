@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -40,7 +41,7 @@ func mustParse(t *testing.T, text string) *Template {
 func wantOutputs(t *testing.T, parser, document string, outputs map[string]string) {
 	t.Helper()
 	for text, want := range outputs {
-		got, err := mustParse(t, "{{$c := "+parser+" .Data}}"+text).Render(t.Context(), flatTree{".": document, "zone": "b"}, nil)
+		got, err := mustParse(t, "{{$c := "+parser+" .Data}}"+text).Render(t.Context(), flatTree{".": document, "zone": "b"}, func(string) {})
 		if message, fails := strings.CutPrefix(want, "error: "); fails {
 			if err == nil || !strings.Contains(err.Error(), message) {
 				t.Errorf("%s %s: output %q and error %v, want the error %q", parser, text, got, err, message)
@@ -168,6 +169,115 @@ func TestGrowingVariableIsStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // so that a busy machine does not reach the deadline first
 		wantOutputs(t, "json", "1", map[string]string{`{{$x := "a"}}{{range 27}}{{$x = print $x $x}}{{end}}`: "error: exceeds 64 MiB"})
 	})
+}
+
+func TestRecursionIsLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const shorten = `{{if .}}{{range 1}}{{template "r" slice $ 1}}{{end}}{{end}}`
+		wantOutputs(t, "json", "1", map[string]string{
+			`{{define "r"}}{{range .Children}}{{template "r" $}}{{end}}{{end}}{{template "r" .}}`: "error: recurses through more than",
+			`{{define "r"}}{{with .}}{{template "r" .}}{{end}}{{end}}{{template "r" .}}`:          "error: recurses through more than",
+
+			`{{define "r"}}` + shorten + `{{end}}{{template "r" printf "%1000s" ""}}ok`:                           "ok",
+			`{{define "r"}}` + shorten + `{{end}}{{template "r" printf "%1001s" ""}}ok`:                           "error: 1000 ranges",
+			`{{define "r"}}{{range 2}}{{break}}{{end}}{{end}}{{range 2000}}{{template "r"}}{{continue}}{{end}}ok`: "ok",
+		})
+	})
+}
+
+func TestPipelineCannotGrowATextWithoutLimit(t *testing.T) {
+	half := strings.Repeat("a", maxOutput/2+1)
+	for _, name := range []string{"html", "js", "urlquery", "println"} {
+		if _, err := functions[name].(func(...any) (string, error))(half, half); !errors.Is(err, errTooLong) {
+			t.Errorf("%s: the error is %v", name, err)
+		}
+	}
+	if _, err := toJSON([]string{half, half}); !errors.Is(err, errTooLong) {
+		t.Errorf("toJSON: the error is %v", err)
+	}
+	if _, err := join(half, make([]string, 1<<20)); !errors.Is(err, errTooLong) {
+		t.Errorf("join: the error is %v", err)
+	}
+}
+
+// growingTree returns new data for each read, which takes a second and a collection of the garbage.
+type growingTree struct{ flatTree }
+
+func (growingTree) Data(string) []byte {
+	runtime.GC()
+	time.Sleep(time.Second)
+	return make([]byte, maxMemory/5)
+}
+
+func TestRecursionThatHoldsMemoryIsStopped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		runtime.GC()
+		parsed := mustParse(t, `{{define "r"}}{{$held := .Data}}{{template "r" .}}{{end}}{{template "r" .}}`)
+		if _, err := parsed.Render(t.Context(), growingTree{}, nil); !errors.Is(err, errTooLarge) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
+// countingTree counts its lookups.
+type countingTree struct {
+	flatTree
+	lookups *int
+}
+
+func (c countingTree) Has(string) bool {
+	*c.lookups++
+	return true
+}
+
+// The watcher changes the tree as soon as Render has returned.
+func TestDeadlineHoldsDuringALongFunction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		parsed, tree, start := mustParse(t, `{{.Has (trim "a")}}`), countingTree{lookups: new(int)}, time.Now()
+		parsed.parsed.Funcs(map[string]any{"trim": func(text string) string { time.Sleep(time.Hour); return text }})
+		_, err := parsed.Render(t.Context(), tree, nil)
+		took := time.Since(start)
+		time.Sleep(2 * time.Hour)
+		if !errors.Is(err, errTooSlow) || took != maxDuration || *tree.lookups > 0 {
+			t.Errorf("the error %v after %v, and %d lookups afterwards", err, took, *tree.lookups)
+		}
+	})
+}
+
+func TestZeroThatCountsAsFalseGetsOneWarning(t *testing.T) {
+	for _, test := range []struct{ text, output, lines string }{
+		{`{{or $c.off 100}}`, "100", "2"},
+		{`{{with index $c "off"}}{{.}}{{else}}none{{end}}`, "none", "2"},
+		{`{{with $c.none}}{{else with $x := $c.weight}}{{$x}}{{end}}`, "", "2"},
+		{"{{if $c.off}}a{{end}}\n{{if $c.port}}b{{end}}\n{{range 2}}{{not $c.off}}{{end}}", "\nb\ntruetrue", "2, 4"},
+		{`{{$c.off | not}}`, "true", "2"},
+		{`{{5 | or $c.off}}`, "5", "2"},
+		{`{{print (and $c.off 1)}}`, "0", "2"},
+		{`{{(or $c.off $c.port).String}}`, "8080", "2"},
+		{`{{define "t"}}{{.}}{{end}}{{template "t" or $c.off 1}}`, "1", "2"},
+
+		{`{{or $c.none $c.off}} {{or $c.port $c.off 1}} {{or 0 nil $c.tls "" 1}} {{or 1 (fail "x") 2}}`, "0 8080 1 1", ""},
+		{`{{index $c "off" | default 100}} {{index $c "x" | default 100}}`, "0 100", ""},
+		{`{{if ne (index $c "off") nil}}a{{$c.off}}{{end}}{{if ne (index $c "x") nil}}b{{end}}`, "a0", ""},
+		{`{{if ne (index $c "off" | default 0) 0}}a{{end}}{{if ne (index $c "x" | default 0) 0}}b{{end}}`, "", ""},
+	} {
+		var warnings []string
+		parsed := mustParse(t, "{{$c := json .Data -}}\n"+test.text)
+		for _, document := range []string{settings, strings.ReplaceAll(settings, ": 0", ": 1"), settings} {
+			got, err := parsed.Render(t.Context(), flatTree{".": document}, func(message string) { warnings = append(warnings, message) })
+			if err != nil || document == settings && string(got) != test.output {
+				t.Errorf("%s: output %q and error %v, want %q", test.text, got, err, test.output)
+			}
+		}
+		named := len(warnings) == 1 && strings.Contains(warnings[0], "line "+test.lines+", unlike") && strings.Contains(warnings[0], "| default")
+		if test.lines == "" && len(warnings) > 0 || test.lines != "" && !named {
+			t.Errorf("%s: the warnings are %q, want the lines %q", test.text, warnings, test.lines)
+		}
+	}
+}
+
+func TestErrorQuotesOnlyTheUsersText(t *testing.T) {
+	wantOutputs(t, "json", settings, map[string]string{`{{json (or $c.name "")}}`: `error: at <json (or ($c.name) "")>`})
 }
 
 func TestInstancesWithoutAValidAddressAreLeftOut(t *testing.T) {
