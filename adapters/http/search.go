@@ -1,8 +1,6 @@
 package http
 
 import (
-	"bytes"
-	"cmp"
 	"errors"
 	"strings"
 
@@ -15,7 +13,6 @@ const (
 	searchNodes  = 5000
 	searchBytes  = 16 << 20
 	usualMatches = 100
-	excerptReach = 60 // bytes on each side of a match
 )
 
 // match is a node that a search has found.
@@ -35,12 +32,10 @@ type found struct {
 	Next    string  `json:"next,omitempty"`
 }
 
-// searcher walks a subtree depth first, siblings in the order of their names. Below a private node it goes on to the
-// grants of the caller.
+// searcher collects the matches of one request.
 type searcher struct {
 	found
 	call        *call
-	grants      granted.Paths
 	name, data  string // in lower case
 	limit, size int
 	leased      map[string]bool // with the parameter leases: the nodes of those that the caller may use
@@ -71,17 +66,12 @@ func (n nodes) search(c *call, root string) (any, error) {
 		return nil, err
 	}
 	s := &searcher{call: c, name: strings.ToLower(c.query.Get("name")), data: strings.ToLower(c.query.Get("data")), limit: int(limit)}
-	s.Matches, s.Zxid, s.grants = []match{}, top.Zxid, grants
+	s.Matches, s.Zxid = []match{}, top.Zxid
 	err = s.readLeases()
 	if err != nil {
 		return nil, err
 	}
-	if after == "" {
-		after, err = root, s.visit(&sdk.OpResult{Path: root, Code: top.Code, Data: top.Result.Data, Stat: top.Result.Stat})
-	}
-	if err == nil {
-		err = s.resume(root, after)
-	}
+	err = granted.Walk{Read: s.read, Private: grants.Children, Visit: s.visit}.Run(root, after)
 	if errors.Is(err, errPageFull) {
 		err = nil
 	}
@@ -101,80 +91,17 @@ func (s *searcher) readLeases() error {
 	return err
 }
 
-// resume visits what follows a node: all below it, then the later children of each of its parents up to the root.
-func (s *searcher) resume(root, node string) error {
-	err := s.walk(node, "")
-	for err == nil && node != root {
-		parent, name := sdk.SplitPath(node)
-		node = cmp.Or(parent, "/")
-		err = s.walk(node, name)
+// read sends a request of the walk, and counts the bytes of its reply.
+func (s *searcher) read(op sdk.Op) (sdk.Result, error) {
+	m, err := s.call.do(op)
+	if m.Code == sdk.CodeNoNode || m.Code == sdk.CodeNoAuth {
+		return m.Result, m.Code
 	}
-	return err
-}
-
-// walk visits the children of a node that come after a name, and all below them.
-func (s *searcher) walk(parent, after string) error {
-	for {
-		m, err := s.call.do(sdk.Op{Kind: sdk.OpListChildren, Path: parent, After: after})
-		switch {
-		case m.Code == sdk.CodeNoNode:
-			return nil
-		case m.Code == sdk.CodeNoAuth:
-			return s.walkToGrants(parent, after)
-		case err != nil:
-			return err
-		}
-		page := m.Result.Multi
-		for i := range page {
-			s.size += len(page[i].Path) + len(page[i].Data)
-		}
-		for i := range page {
-			err := s.visitTree(&page[i])
-			if err != nil {
-				return err
-			}
-			_, after = sdk.SplitPath(page[i].Path)
-		}
-		if m.Result.Count == 0 {
-			return nil
-		}
+	s.size += len(m.Result.Data)
+	for _, child := range m.Result.Multi {
+		s.size += len(child.Path) + len(child.Data)
 	}
-}
-
-// walkToGrants is walk for a private node. It visits only the children that lead to the caller's grants.
-func (s *searcher) walkToGrants(parent, after string) error {
-	for _, name := range s.grants.Children(parent) {
-		if name <= after {
-			continue
-		}
-		path := sdk.JoinPath(parent, name)
-		m, err := s.call.do(sdk.Op{Kind: sdk.OpGetData, Path: path})
-		if m.Code == sdk.CodeNoNode {
-			continue
-		}
-		if err == nil || m.Code == sdk.CodeNoAuth {
-			s.size += len(path) + len(m.Result.Data)
-			err = s.visitTree(&sdk.OpResult{Path: path, Code: m.Code, Data: m.Result.Data, Stat: m.Result.Stat})
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// visitTree visits a node and all below it.
-func (s *searcher) visitTree(node *sdk.OpResult) error {
-	err := s.visit(node)
-	switch {
-	case err != nil:
-		return err
-	case node.Code != sdk.OK:
-		return s.walkToGrants(node.Path, "")
-	case node.Stat.NumChildren > 0:
-		return s.walk(node.Path, "")
-	}
-	return nil
+	return m.Result, err
 }
 
 // visit compares one node. It returns errPageFull if this is the last node of the answer.
@@ -182,30 +109,12 @@ func (s *searcher) visit(node *sdk.OpResult) error {
 	if s.Visited++; node.Code != sdk.OK {
 		s.Private++
 	}
-	if strings.Contains(strings.ToLower(node.Path), s.name) {
-		if excerpt, has := excerptOf(node.Data, s.data); has {
-			s.Matches = append(s.Matches, match{node.Path, excerpt, node.Stat.EphemeralOwner != 0 || s.leased[node.Path]})
-		}
+	if excerpt, has := granted.Match(node, s.name, s.data); has {
+		s.Matches = append(s.Matches, match{node.Path, excerpt, node.Stat.EphemeralOwner != 0 || s.leased[node.Path]})
 	}
 	if len(s.Matches) < s.limit && s.Visited < searchNodes && s.size < searchBytes {
 		return nil
 	}
 	s.Next = node.Path
 	return errPageFull
-}
-
-// excerptOf reports whether data contains a text in lower case, and returns the data around it.
-func excerptOf(data []byte, wanted string) (excerpt string, has bool) {
-	if wanted == "" {
-		return "", true
-	}
-	lower := bytes.ToLower(data)
-	at := bytes.Index(lower, []byte(wanted))
-	if at < 0 {
-		return "", false
-	}
-	if len(lower) != len(data) { // the offset is only right for the copy
-		data = lower
-	}
-	return strings.ToValidUTF8(string(data[max(at-excerptReach, 0):min(at+len(wanted)+excerptReach, len(data))]), ""), true
 }

@@ -33,11 +33,7 @@ func fairness(s sizes, name string) task {
 			return nil, err
 		}
 		defer w.close()
-		idle, _, err := w.p99During(func() (measured, error) {
-			start := time.Now()
-			time.Sleep(s.duration)
-			return measured{start: start, took: s.duration}, nil
-		})
+		idle, err := w.idleP99(s.duration)
 		if err != nil {
 			return nil, err
 		}
@@ -56,6 +52,16 @@ type writer struct {
 type timing struct {
 	began time.Time
 	took  time.Duration
+}
+
+// idleP99 writes for a time without another load, and returns the p99 in milliseconds.
+func (w writer) idleP99(d time.Duration) (float64, error) {
+	p99, _, err := w.p99During(func() (measured, error) {
+		start := time.Now()
+		time.Sleep(d)
+		return measured{start: start, took: d}, nil
+	})
+	return p99, err
 }
 
 // p99During writes until load returns. It returns the p99 of its own writes in milliseconds, and what load has measured.

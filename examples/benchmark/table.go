@@ -28,6 +28,7 @@ var (
 	waits        = table{"Waiting times", "median, ms (p99)", p50, p99}
 	memory       = table{"Memory", "per second (MB afterwards)", rate, bytes}
 	fairShare    = table{heading: "Fairness", main: ofIdle}
+	searches     = table{heading: "Searching", main: searchSeconds}
 	ruleCost     = table{heading: "Rules", main: rate}
 	pluginCost   = table{heading: "A frontend as a plugin", main: rate}
 	etcdRates    = table{"etcd's clients", "per second (p99, ms)", rate, p99}
@@ -164,7 +165,7 @@ func printTables(w io.Writer, outcomes []*outcome) error {
 				t.heading, t.unit, rows.String())
 		}
 	}
-	text.WriteString(fairnessTable(outcomes) + eventsTable(outcomes) + rulesTable(outcomes) + pluginTable(outcomes))
+	text.WriteString(searchTable(outcomes) + fairnessTable(outcomes) + eventsTable(outcomes) + rulesTable(outcomes) + pluginTable(outcomes))
 	text.WriteString(etcdTable(outcomes, etcdRates) + etcdTable(outcomes, etcdMemory) + deathTable(outcomes))
 	_, err := io.WriteString(w, text.String()+failures(outcomes))
 	return err

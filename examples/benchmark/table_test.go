@@ -177,3 +177,14 @@ func TestDelays(t *testing.T) {
 		t.Errorf("a missing message gives %v", got)
 	}
 }
+
+func TestSearchTable(t *testing.T) {
+	o := newOutcome(searching(whole, "du", "/"))
+	for _, seconds := range []float64{2, 3, 5} {
+		o.add("grove", map[string]float64{searchSeconds: seconds, bytes: 70, idleP99: 1, searchP99: 1.5})
+	}
+	const want = "|---|\n| grove du, 1,000,000 nodes | 3.0 (2.0–5.0) | 70 | 1.0 | 1.5 |\n"
+	if got := searchTable([]*outcome{o, newOutcome(warmUp(quick))}); !strings.HasSuffix(got, want) {
+		t.Errorf("printed %s\nwant the end %s", got, want)
+	}
+}

@@ -75,6 +75,13 @@ var addedNames = map[string]string{
 	"core/replica/peer.Transport.LastHeartbeat":      "the watchdog in package replica tells a silent leader from an unreachable leader",
 	"core/replica/simnet.Network.PauseWithin":        "the simulation is in another package",
 	"core/replica/simnet.Network.SetDistance":        "the simulation is in another package",
+	"sdk/access/granted.Match":                       "find, du and the HTTP API share the search",
+	"sdk/access/granted.Walk":                        "find, du and the HTTP API share the search",
+	"sdk/access/granted.Walk.InFlight":               "find, du and the HTTP API share the search",
+	"sdk/access/granted.Walk.Private":                "find, du and the HTTP API share the search",
+	"sdk/access/granted.Walk.Read":                   "find, du and the HTTP API share the search",
+	"sdk/access/granted.Walk.Run":                    "find, du and the HTTP API share the search",
+	"sdk/access/granted.Walk.Visit":                  "find, du and the HTTP API share the search",
 	"wasm.KeepPrinted":                               "validator test shows what a module has printed",
 	"wasm.Validator.NeedsSettings":                   "package admit refuses a rule without settings",
 }

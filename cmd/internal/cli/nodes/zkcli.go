@@ -22,7 +22,7 @@ var zkCliAdvice = map[string]string{
 	"close":                noShellAdvice,
 	"connect":              "give the flag --server HOST:PORT to each command, or set the variable GROVE_SERVER",
 	"delquota":             quotaAdvice,
-	"getAllChildrenNumber": "type 'grove ls -R PATH | wc -l', which counts the node too",
+	"getAllChildrenNumber": "type 'grove du PATH', whose total counts the node too",
 	"getEphemerals":        "type 'grove stat PATH', which prints the session that a node belongs to as ephemeralOwner",
 	"listquota":            quotaAdvice,
 	"printwatches":         noShellAdvice,
