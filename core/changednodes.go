@@ -149,7 +149,7 @@ func (c *changedNodes) add(s *fsm.State, t sdk.Transaction, aclOf aclFinder) err
 	if all == 0 {
 		return nil
 	}
-	if !s.KeepReadable(&t, c.who, aclOf) {
+	if !s.KeepReadable(&t, c.who, "", aclOf) {
 		return errBeforeChangeLog
 	}
 	if _, readable := c.count(t.Changes); readable < toUndo {

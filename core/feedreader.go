@@ -44,6 +44,7 @@ type feedReader struct {
 	login   *readerLogin     // it shows only what this may read; nil: everything
 	release func()           // ends the use of the login's tokens; nil without a login
 	rights  *feedRights      // nil without a login or without sdk.Following.RightsAfter
+	whole   string           // sdk.Following.WholeBelow
 
 	patient  bool // see sdk.Following
 	linger   linger
@@ -71,11 +72,14 @@ func (n *Node) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Follow
 
 func (n *Node) follow(login *readerLogin, want sdk.Following) (sdk.Feed, error) {
 	filter, err := feed.NewFilter(want)
+	if err == nil && want.WholeBelow != "" {
+		err = sdk.ValidatePath(want.WholeBelow)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("follow: %w", err)
 	}
 	r := &feedReader{all: n.feeds, login: login, filter: filter, kinds: want.Kinds, last: want.From, plain: !want.Details}
-	r.linger.base, r.patient = want.Linger, want.Patient
+	r.linger.base, r.patient, r.whole = want.Linger, want.Patient, want.WholeBelow
 	if want.Backpressure {
 		r.pressure = n.backpressure.Add(want)
 	}
@@ -289,13 +293,13 @@ func limitChanges(got []sdk.Transaction) []sdk.Transaction {
 }
 
 // keepReadable removes what the reader's identities may not read. It returns the number of transactions before the first
-// for which the server cannot tell, or an error if that is the first.
+// that KeepReadable refuses, or an error if that is the first.
 func (r *feedReader) keepReadable(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) (int, error) {
 	for i := range got {
 		switch {
 		case !r.filter.FitsAny(got[i].Changes): // which costs less than the rights
 			got[i] = sdk.Transaction{Zxid: got[i].Zxid}
-		case s.KeepReadable(&got[i], r.login.who, aclOf):
+		case s.KeepReadable(&got[i], r.login.who, r.whole, aclOf):
 		case i == 0:
 			return 0, &sdk.CompactedError{Floor: got[0].Zxid}
 		default:

@@ -58,6 +58,11 @@ type Following struct {
 	// the feed starts, the server also reports a change that it cannot rule out. With nil, the feed continues with the new
 	// rights. Servers up to 0.6.0 cannot do this, and a plugin gets CodeUnimplemented.
 	RightsAfter *int64
+
+	// WholeBelow is the root of a subtree that the reader mirrors. A later ACL can hide a change in it that the reader could
+	// read at the time. A feed of [IdentityReader.FollowAs] then ends with a *CompactedError, instead of giving the rest of that
+	// transaction. Servers up to 0.8.0 ignore this field.
+	WholeBelow string
 }
 
 // Feed is one follower's place in the change log. It is used by one goroutine at a time.

@@ -9,7 +9,8 @@ type IdentityReader interface {
 	// FollowAs works like [Host.Follow]. It gives a change if the identities could read the node then and, unless the
 	// change is a delete, still can, and no change of its ACL has shut them out in between. They get the change of an ACL if
 	// they could read the node before or after it: read that node again, because it may have appeared or vanished for them.
-	// Set Following.RightsAfter to learn when roles or spaces hide or reveal nodes.
+	// Set Following.RightsAfter to learn when roles or spaces hide or reveal nodes, and Following.WholeBelow to get no
+	// transaction from which a later ACL has removed a change.
 	//
 	// A server does not know the ACL of every private change from before its last snapshot load. Such a change gives a
 	// *CompactedError, so that nothing is missed silently.

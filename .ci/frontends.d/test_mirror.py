@@ -2,61 +2,47 @@
 
 import threading
 import unittest
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from types import SimpleNamespace
-from typing import Any
 
 import grove_frontend as grove
 
-LAST = 50
-
 
 class Stream(grove.Stream):
-    """An empty snapshot, or a feed that has one transaction in each frame."""
+    """An empty snapshot, or a feed that has one transaction."""
 
-    def __init__(self, member: "Member", zxids: range, changes: list[Any]) -> None:
-        self.member, self.zxids, self.changes, self.zxid = member, zxids, changes, 1
+    def __init__(self, transactions: list[SimpleNamespace]) -> None:
+        self.transactions, self.zxid = transactions, 1
 
-    def _frames(self, stop: object) -> Iterator[list[Any]]:
-        for zxid in self.zxids:
-            self.member.read += 1
-            yield [SimpleNamespace(zxid=zxid, changes=self.changes)]
+    def until(self, stop: object) -> Iterator[SimpleNamespace]:
+        return iter(self.transactions)
 
     def close(self) -> None:
-        self.member.feeds.discard(self)
+        pass
 
 
 class Member:
-    def __init__(self, serving: bool = True, slots: int = 2) -> None:
-        self.serving, self.slots, self.read = serving, slots, 0
-        self.feeds: set[Stream] = set()
+    """A member at which a later ACL hides one of the two changes of a transaction."""
+
+    def __init__(self, serving: bool = True) -> None:
+        self.serving = serving
 
     def status(self) -> SimpleNamespace:
-        return SimpleNamespace(serving=self.serving, last=LAST)
+        return SimpleNamespace(serving=self.serving, last=1)
 
     def snapshot(self, root: str, reader: object) -> Stream:
-        snapshot = Stream(self, range(0), [])
-        snapshot.zxid = LAST if reader is None else 1
-        return snapshot
+        return Stream([])
 
-    def follow(self, after: int, paths: object, kinds: Sequence[int] = (), **_: object) -> Stream:
-        if len(self.feeds) == self.slots:
-            raise grove.Failed("no slot is free", -125)
-        changes = [] if kinds else [SimpleNamespace(kind=grove.CHANGED, path=b"/app", data=b"")]
-        self.feeds.add(feed := Stream(self, range(after + 1, LAST + 1), changes))
-        return feed
+    def follow(self, after: int, paths: object, whole_below: str = "", **_: object) -> Stream:
+        if whole_below == "/app":
+            raise grove.Compacted("a later ACL hides a change", 2)
+        return Stream([SimpleNamespace(zxid=2, changes=[SimpleNamespace(kind=grove.CHANGED, path=b"/app", data=b"")])])
 
 
 class MirrorTest(unittest.TestCase):
-    def test_catching_up_searches_once_for_acls(self) -> None:
-        for slots in (2, 1):
-            member, stop = Member(slots=slots), threading.Event()
-            limit = threading.Timer(60, stop.set)
-            limit.start()
-            self.addCleanup(limit.cancel)
-            updates = grove.Host.mirror(member, "/app", stop, reader=[])
-            self.assertEqual([next(updates).zxid for _ in range(LAST)], list(range(1, LAST + 1)))
-            self.assertLess(member.read, 2 * LAST)
+    def test_copy_starts_again_instead_of_showing_half_a_transaction(self) -> None:
+        updates = grove.Host.mirror(Member(), "/app", threading.Event(), reader=[])
+        self.assertEqual([next(updates).fresh for _ in range(2)], [True, True])
 
     def test_snapshot_is_confirmed_only_by_a_member_that_serves(self) -> None:
         for serving in (True, False):

@@ -373,20 +373,33 @@ func TestReplyToACopyEndsWithATransaction(t *testing.T) {
 	})
 }
 
-// The new ACL hides the node's earlier changes too, so the first reply would have a transaction without that node.
+// A later ACL hides the node's earlier changes too, so the first reply would have a transaction without that node.
 func TestCopyThatIsBehindAnACLGetsAGap(t *testing.T) {
-	natstest.Run(t, func(t *testing.T) {
-		o := openTeams(t, nil)
-		o.setAll("/red", 10, 1, "0")
-		conn := o.connect("ann")
-		request := continuation(t, conn, "/red/in")
-		o.setAll("/red", 10, 50_000, "1")
-		o.setAll("/red", 10, 50_000, "2")
-		o.super.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/red/in/0", ACL: forStranger})
-		if p := follow(t, conn, "%s}", request); len(p.Messages) != 1 || p.Messages[0].Subject != "grove.gap" {
-			t.Errorf("the reply has %d messages", len(p.Messages))
-		}
-	})
+	for name, hide := range map[string][]sdk.Op{
+		"closed":   {{Kind: sdk.OpSetACL, Path: "/red/in/0", ACL: forStranger}},
+		"replaced": {{Kind: sdk.OpDeleteTree, Path: "/red/in/0"}, {Kind: sdk.OpCreate, Path: "/red/in/0", ACL: forStranger}},
+	} {
+		natstest.Run(t, func(t *testing.T) {
+			o := openTeams(t, nil)
+			o.setAll("/red", 10, 1, "0")
+			conn := o.connect("ann")
+			request, beside := continuation(t, conn, "/red/in"), continuation(t, conn, "/red/in/1")
+			plain := fmt.Sprintf(`{"after":%q`, follow(t, conn, "{}").After)
+			o.setAll("/red", 10, 1, "1")
+			o.setAll("/red", 10, 1, "2")
+			for _, op := range hide {
+				o.super.do(op)
+			}
+			if p := follow(t, conn, "%s}", request); len(p.Messages) != 1 || p.Messages[0].Subject != "grove.gap" {
+				t.Errorf("%s: the copy gets %v", name, p.Messages)
+			}
+			for _, other := range []string{beside, plain} { // neither has the node in a copy
+				if got := fmt.Sprint(follow(t, conn, "%s}", other).Messages); strings.Contains(got, "grove.gap") || !strings.Contains(got, "/red/in/1") {
+					t.Errorf("%s: %s} gets %s", name, other, got)
+				}
+			}
+		})
+	}
 }
 
 func TestCopyAgesOnlyInAnOutage(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -70,8 +69,6 @@ type progress struct {
 	clock asof.Clock
 	asked time.Time // when the copy has last asked for the end of the change log
 	last  int64     // that end; negative if the member did not serve
-
-	checked int64 // no ACL in the subtree changes between the copy and this zxid
 }
 
 // send is a Source. A feed that is only interrupted continues without a new snapshot.
@@ -83,6 +80,9 @@ func (r reader) send(ctx context.Context, root string, send func(Update) error) 
 		return err
 	}
 	p.want.From = zxid
+	if r.obeysACL {
+		p.want.WholeBelow = root
+	}
 	fresh := Update{Fresh: true, Changes: nodes, Zxid: zxid, AsOf: p.clock.Next(time.Time{})}
 	p.confirm()
 	if err := send(fresh); err != nil {
@@ -132,8 +132,8 @@ func (r reader) read(ctx context.Context, root string, p *progress, send func(Up
 	} else if err != nil {
 		return err
 	}
-	closeFeed := sync.OnceValue(feed.Close)
-	defer closeFeed()
+	defer feed.Close()
+	isACL := func(c sdk.Change) bool { return c.Kind == sdk.ACLChanged && sdk.Below(c.Path, root) }
 	for page := make([]sdk.Transaction, batch); ; {
 		if p.want.From >= p.last && time.Since(p.asked) >= confirmInterval {
 			r.askForEnd(ctx, p)
@@ -142,16 +142,10 @@ func (r reader) read(ctx context.Context, root string, p *progress, send func(Up
 		waiting, stop := context.WithTimeout(ctx, confirmInterval)
 		n, ended := feed.Next(waiting, page)
 		stop()
-		err := r.checkACLs(ctx, root, p, page[:n])
-		for errors.Is(err, sdk.CodeQuotaExceeded) && ctx.Err() == nil { // the check needs the slot of this feed
-			ended, _ = err, closeFeed()
-			sleep(ctx, firstPause)
-			err = r.checkACLs(ctx, root, p, page[:n])
-		}
-		if err != nil {
-			return err
-		}
 		for _, txn := range page[:n] {
+			if r.obeysACL && slices.ContainsFunc(txn.Changes, isACL) {
+				return errACL
+			}
 			changes := slices.DeleteFunc(slices.Clone(txn.Changes), func(c sdk.Change) bool {
 				return c.Kind == sdk.ACLChanged || !sdk.Below(c.Path, root)
 			})
@@ -181,37 +175,4 @@ func (p *progress) confirm() {
 	if p.last >= 0 && p.want.From >= p.last {
 		p.clock.Confirm(p.asked)
 	}
-}
-
-// checkACLs returns errACL if a client's copy needs a new snapshot instead of a page of transactions. It also looks at the
-// changes after the page, because an ACL hides the earlier changes of its node too.
-func (r reader) checkACLs(ctx context.Context, root string, p *progress, page []sdk.Transaction) error {
-	hasChanges := func(txn sdk.Transaction) bool { return len(txn.Changes) > 0 }
-	hasACL := func(txn sdk.Transaction) bool {
-		return slices.ContainsFunc(txn.Changes, func(c sdk.Change) bool { return c.Kind == sdk.ACLChanged && sdk.Below(c.Path, root) })
-	}
-	if !r.obeysACL || !slices.ContainsFunc(page, hasChanges) {
-		return nil
-	}
-	if slices.ContainsFunc(page, hasACL) {
-		return errACL
-	}
-	want := sdk.Following{From: max(page[len(page)-1].Zxid, p.checked), Paths: p.want.Paths, Kinds: []sdk.ChangeKind{sdk.ACLChanged}}
-	status, err := r.status(ctx)
-	if err != nil || status.Last <= want.From {
-		return err
-	}
-	feed, err := r.follow(ctx, want)
-	if err != nil {
-		return err
-	}
-	defer feed.Close()
-	for later := make([]sdk.Transaction, 1); err == nil && later[0].Zxid < status.Last; {
-		_, err = feed.Next(ctx, later)
-		if hasACL(later[0]) {
-			return errACL
-		}
-		p.checked = max(p.checked, later[0].Zxid)
-	}
-	return err
 }

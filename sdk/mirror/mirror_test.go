@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -308,8 +307,18 @@ func TestUpdateHasItsZxidAndAge(t *testing.T) {
 
 // An ACL and a space also hide the earlier changes of a node. A copy must not show the rest of their transactions.
 func TestCopyOfClientShowsNoTransactionWithoutAHiddenNode(t *testing.T) {
-	closed := []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: sdk.SchemeDigest, ID: "ann:hash"}}}
+	closed := []sdk.ACL{{Perms: sdk.PermAll &^ sdk.PermRead, Identity: sdk.Anyone}}
+	replace := func(s *story) {
+		s.remove("/app/a")
+		s.do(sdk.Op{Kind: sdk.OpCreate, Path: "/app/a", ACL: closed})
+	}
 	for name, hide := range map[string]func(*story){
+		"replaced": replace,
+		"replaced, closed and deleted": func(s *story) { // the client sees no change of an ACL
+			replace(s)
+			s.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/app/a", ACL: closed, Version: sdk.AnyVersion})
+			s.remove("/app/a")
+		},
 		"acl":   func(s *story) { s.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/app/a", ACL: closed, Version: sdk.AnyVersion}) },
 		"space": func(s *story) { s.manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/app/a"}) },
 	} {
@@ -347,55 +356,6 @@ func TestCopyOfClientIgnoresOtherSpaces(t *testing.T) {
 		s.manage(access.Request{Do: access.RemoveSpace, Name: "team", Force: true})
 		s.expect(1, "/app=1")
 	})
-}
-
-// fewFeeds is a host that limits the open feeds of clients, as the host of a plugin does.
-type fewFeeds struct {
-	*sdktest.Faults
-	free atomic.Int32
-}
-
-type countedFeed struct {
-	sdk.Feed
-	of *fewFeeds
-}
-
-func (h *fewFeeds) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
-	if h.free.Load() == 0 {
-		return nil, sdk.CodeQuotaExceeded
-	}
-	feed, err := h.Faults.FollowAs(ctx, who, want)
-	if err == nil {
-		h.free.Add(-1)
-	}
-	return countedFeed{feed, h}, err
-}
-
-func (f countedFeed) Close() error {
-	f.of.free.Add(1)
-	return f.Feed.Close()
-}
-
-func TestCopyOfClientSearchesForACLsOnceWhileItCatchesUp(t *testing.T) {
-	for slots, wantFeeds := range map[int32]int{2: 2, 1: 3} {
-		play(t, func(s *story) {
-			s.put("/app", "")
-			host, resume := &fewFeeds{Faults: s.faults}, make(chan struct{})
-			host.free.Store(slots)
-			s.keep(func(ctx context.Context, root string, send func(mirror.Update) error) error {
-				return mirror.HostAs(host, nil)(ctx, root, func(u mirror.Update) error { <-resume; return send(u) })
-			}, "/app")
-			s.settle()
-			for i := range 1000 { // four pages
-				s.put("/app", fmt.Sprint(i))
-			}
-			close(resume)
-			s.expect(1, "/app=999")
-			if got := s.faults.Counts().Followed; got != wantFeeds {
-				s.Errorf("with %d slots, the copy has opened %d feeds, want %d", slots, got, wantFeeds)
-			}
-		})
-	}
 }
 
 // noQuorum is a host that gives snapshots although it does not serve, as a member without a quorum does.

@@ -38,7 +38,7 @@ func (b *border) openFeed(ctx context.Context, want sdk.Following, reader *plugi
 
 func following(f *pluginpb.Follow) sdk.Following {
 	want := sdk.Following{From: f.GetFrom(), Details: f.GetDetails(), Backpressure: f.GetBackpressure(), Patient: f.GetPatient()}
-	want.RightsAfter = f.RightsAfter
+	want.RightsAfter, want.WholeBelow = f.RightsAfter, string(f.GetWholeBelow())
 	for _, path := range f.GetPaths() {
 		want.Paths = append(want.Paths, string(path))
 	}

@@ -27,7 +27,7 @@ func TestFollowingReachesTheCore(t *testing.T) {
 	host, cut := connect(t, core)
 	defer func() { _ = cut() }()
 	for _, want := range []sdk.Following{
-		{}, {Backpressure: true}, {RightsAfter: new(int64)},
+		{}, {Backpressure: true}, {RightsAfter: new(int64)}, {WholeBelow: "/a"},
 		{From: 7, Paths: []string{"/a/**"}, Kinds: []sdk.ChangeKind{sdk.Deleted}, Details: true},
 	} {
 		if _, err := host.Follow(t.Context(), want); err == nil {

@@ -72,7 +72,7 @@ var errIgnoresRights = fmt.Errorf("the server is too old to end a feed when its 
 
 func (r *remote) follow(ctx context.Context, reader *pluginpb.Reader, want sdk.Following) (sdk.Feed, error) {
 	follow := &pluginpb.Follow{Reader: reader, From: want.From, Window: feedWindow, Details: want.Details, Backpressure: want.Backpressure}
-	follow.Patient, follow.RightsAfter = want.Patient, want.RightsAfter
+	follow.Patient, follow.RightsAfter, follow.WholeBelow = want.Patient, want.RightsAfter, []byte(want.WholeBelow)
 	for _, path := range want.Paths {
 		follow.Paths = append(follow.Paths, []byte(path))
 	}

@@ -63,9 +63,9 @@ func (s *State) Horizon() int64 {
 const manyKept = 256
 
 // KeepReadable removes, from a transaction of the feed, the changes that some identities may not read. It changes a copy,
-// because the feed shares its changes with all readers. It reports false if it cannot tell for one of them. aclOf
-// works like ACLOf.
-func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, aclOf func(zxid int64, index int) []sdk.ACL) (known bool) {
+// because the feed shares its changes with all readers. It reports false if it cannot tell for one of them, or if a
+// later ACL hides a change at or below whole, which may be empty; see sdk.Following.WholeBelow. aclOf works like ACLOf.
+func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, whole string, aclOf func(int64, int) []sdk.ACL) (known bool) {
 	if sdk.IsSuper(who) {
 		return true
 	}
@@ -105,6 +105,8 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, aclOf func(
 		}
 		if could && (can || always) {
 			kept = append(kept, c)
+		} else if could && whole != "" && sdk.Below(c.Path, whole) {
+			return false
 		}
 	}
 	if t.Changes = kept; len(kept) == 0 {

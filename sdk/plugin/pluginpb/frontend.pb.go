@@ -3005,7 +3005,10 @@ type Follow struct {
 	Patient      bool                   `protobuf:"varint,8,opt,name=patient,proto3" json:"patient,omitempty"`           // the feed waits through an outage; otherwise it ends with NOT_SERVING
 	// A zxid, usually that of the reader's snapshot. The feed ends with RIGHTS_CHANGED and a compacted_floor when a later
 	// change of accounts, roles or spaces hides or reveals nodes within the paths. It has no effect without a reader.
-	RightsAfter   *int64 `protobuf:"varint,9,opt,name=rights_after,json=rightsAfter,proto3,oneof" json:"rights_after,omitempty"`
+	RightsAfter *int64 `protobuf:"varint,9,opt,name=rights_after,json=rightsAfter,proto3,oneof" json:"rights_after,omitempty"`
+	// The root of a subtree that the reader mirrors. If a later ACL hides a change in it that the reader could read at the time,
+	// the feed ends with a compacted_floor, instead of giving the rest of that transaction. Releases up to 0.8.0 ignore this field.
+	WholeBelow    []byte `protobuf:"bytes,10,opt,name=whole_below,json=wholeBelow,proto3" json:"whole_below,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3101,6 +3104,13 @@ func (x *Follow) GetRightsAfter() int64 {
 		return *x.RightsAfter
 	}
 	return 0
+}
+
+func (x *Follow) GetWholeBelow() []byte {
+	if x != nil {
+		return x.WholeBelow
+	}
+	return nil
 }
 
 // Reader asks for only what the ACLs let these identities read. None stand for a client without a login.
@@ -7333,7 +7343,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x06cookie\x18\x01 \x01(\x04R\x06cookie\x12%\n" +
 	"\x02op\x18\x02 \x01(\v2\x15.grove.frontend.v1.OpR\x02op\"B\n" +
 	"\bMessages\x126\n" +
-	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"\xa4\x02\n" +
+	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"\xc5\x02\n" +
 	"\x06Follow\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x16\n" +
 	"\x06window\x18\x02 \x01(\rR\x06window\x12\x14\n" +
@@ -7343,7 +7353,10 @@ const file_frontend_proto_rawDesc = "" +
 	"\fbackpressure\x18\x06 \x01(\bR\fbackpressure\x121\n" +
 	"\x06reader\x18\a \x01(\v2\x19.grove.frontend.v1.ReaderR\x06reader\x12\x18\n" +
 	"\apatient\x18\b \x01(\bR\apatient\x12&\n" +
-	"\frights_after\x18\t \x01(\x03H\x00R\vrightsAfter\x88\x01\x01B\x0f\n" +
+	"\frights_after\x18\t \x01(\x03H\x00R\vrightsAfter\x88\x01\x01\x12\x1f\n" +
+	"\vwhole_below\x18\n" +
+	" \x01(\fR\n" +
+	"wholeBelowB\x0f\n" +
 	"\r_rights_after\"E\n" +
 	"\x06Reader\x12;\n" +
 	"\n" +

@@ -582,10 +582,6 @@ class Stream:
 
     def until(self, stop):
         """Iterates until stop, a threading.Event, is set."""
-        for frame in self._frames(stop):
-            yield from frame
-
-    def _frames(self, stop: "threading.Event | _Mirror | None") -> collections.abc.Iterator[list]:
         while not (stop and stop.is_set()):
             try:
                 frame, cost = self._call.take(stop and 0.2)
@@ -593,7 +589,7 @@ class Stream:
                 continue
             except StopIteration:
                 return
-            yield list(getattr(getattr(frame, self._kind), self._kind))
+            yield from getattr(getattr(frame, self._kind), self._kind)
             self._call.used(cost)
 
     def close(self):
@@ -614,9 +610,6 @@ class Update(collections.namedtuple("Update", "fresh changes nodes")):
         return time.monotonic() - self.confirmed
 
 
-_QUOTA_EXCEEDED = -125
-
-
 class _Mirror:
     """The state of Host.mirror."""
 
@@ -627,7 +620,6 @@ class _Mirror:
         self.nodes, self.zxid = {}, None  # zxid is None while the copy needs a snapshot
         self.latest = None  # the latest update
         self.asked, self.last = 0.0, -1  # when the copy has asked for the end of the change log, and that end or -1
-        self.checked: int = 0  # no ACL in the subtree changes between the copy and this zxid
         self.feed_checks_rights = reader is not None  # until the server turns out to be too old for that
         self.rights = None  # the call that such a server answers when the reader's rights change
 
@@ -694,7 +686,6 @@ class _Mirror:
     def load(self):
         self.await_rights()  # before the snapshot, so that no later change is missed
         self.ask_for_end()  # a member without a quorum gives snapshots too
-        self.checked = 0
         with contextlib.closing(self.host.snapshot(self.root, self.reader)) as snapshot:
             changes = list(snapshot)
         self.nodes, self.zxid = {c.path.decode(): c.data for c in changes}, snapshot.zxid
@@ -703,51 +694,24 @@ class _Mirror:
     def inside(self, transaction: "pb.Transaction") -> list:
         return [c for c in transaction.changes if (c.path.decode() + "/").startswith(self.below)]
 
-    def has_acl(self, transactions: list) -> bool:
-        """Tells whether an ACL changes in some transactions or later. An ACL hides the earlier changes of its node too."""
-        changes = [c for transaction in transactions for c in self.inside(transaction)]
-        if any(c.kind == ACL_CHANGED for c in changes):
-            return True
-        if not changes or (last := self.host.status().last) <= (after := max(transactions[-1].zxid, self.checked)):
-            return False
-        with contextlib.closing(self.host.follow(after, self.paths, [ACL_CHANGED], reader=self.reader)) as feed:
-            for transaction in feed.until(self.stop):
-                if self.inside(transaction):
-                    return True
-                self.checked = transaction.zxid
-                if self.checked >= last:
-                    return False
-        return True  # the copy stops
-
     def follow(self):
         rights_after = self.zxid if self.feed_checks_rights else None
-        with contextlib.closing(self.host.follow(self.zxid, self.paths, reader=self.reader, rights_after=rights_after)) as feed:
-            for transactions in feed._frames(self):
-                closed = False
-                while self.reader is not None:
-                    try:
-                        if self.has_acl(transactions):  # an ACL may hide or reveal nodes
-                            self.zxid = None
-                            return
-                        break
-                    except Failed as e:
-                        if e.code != _QUOTA_EXCEEDED or self.stop.is_set():
-                            raise
-                        feed.close()  # the check needs the slot of this feed
-                        closed = True
-                        self.stop.wait(0.1)
-                for transaction in transactions:
-                    changes = [c for c in self.inside(transaction) if c.kind != ACL_CHANGED]
-                    for change in changes:
-                        if change.kind == DELETED:
-                            self.nodes.pop(change.path.decode(), None)
-                        else:
-                            self.nodes[change.path.decode()] = change.data
-                    self.zxid = transaction.zxid
-                    if changes:
-                        yield self.update(False, changes, self.latest.confirmed)
-                if closed:
+        feed = self.host.follow(self.zxid, self.paths, reader=self.reader, rights_after=rights_after, whole_below=self.root)
+        with contextlib.closing(feed):
+            for transaction in feed.until(self):
+                changes = self.inside(transaction)
+                if self.reader is not None and any(c.kind == ACL_CHANGED for c in changes):  # an ACL may hide or reveal nodes
+                    self.zxid = None
                     return
+                changes = [c for c in changes if c.kind != ACL_CHANGED]
+                for change in changes:
+                    if change.kind == DELETED:
+                        self.nodes.pop(change.path.decode(), None)
+                    else:
+                        self.nodes[change.path.decode()] = change.data
+                self.zxid = transaction.zxid
+                if changes:
+                    yield self.update(False, changes, self.latest.confirmed)
 
 
 class Host:
@@ -768,14 +732,17 @@ class Host:
             last_zxid=last_zxid, window=WINDOW, address=address.encode()))
         return Session(self, call, frame.opened, on_event, address)
 
-    def follow(self, after=0, paths=(), kinds=(), details=False, reader=None, rights_after: "int | None" = None):
+    def follow(self, after=0, paths=(), kinds=(), details=False, reader=None, rights_after: "int | None" = None,
+               whole_below: str = ""):
         """Gives the committed transactions after a zxid, of those that change one of the paths (patterns) if there are
         any. One without changes is a progress mark. With details, and the key feed.details, a transaction has the field
         writer and a change the field previous, unless they are unknown. With a reader, which is a list of identities and
         may be empty, it gives only what those may read. Otherwise it ignores ACLs and spaces. With rights_after,
         the zxid of the reader's snapshot, the feed raises Compacted when a later change of accounts, roles or spaces hides
-        or reveals nodes within the paths."""
+        or reveals nodes within the paths. With whole_below, the root of a subtree that the reader mirrors, it also does so
+        when a later ACL hides a change in that subtree that the reader could read at the time."""
         request = pb.Follow(**{"from": after}, window=FEED_WINDOW, paths=[p.encode() for p in paths], kinds=kinds, details=details)
+        request.whole_below = whole_below.encode()
         if rights_after is not None:
             request.rights_after = rights_after
         call, frame = self._ask_for(reader, "followed", follow=request)

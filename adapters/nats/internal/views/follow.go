@@ -165,30 +165,18 @@ func (w *view) readForCopy(ctx context.Context, q followRequest, at message.Posi
 		return page{}, err
 	}
 	unmoved := page{After: formatPosition(at), Messages: []json.RawMessage{}}
-	gap := func() page {
-		marker := elementOf(w.Format.Gap(at.ResumeAfter(), status.Zxid, false).NATS())
-		return page{After: unmoved.After, Messages: []json.RawMessage{mustMarshal(marker)}}
-	}
 	if rights.digest != q.Rights {
-		return gap(), nil
+		unmoved.Messages = append(unmoved.Messages, mustMarshal(elementOf(w.Format.Gap(at.ResumeAfter(), status.Zxid, false).NATS())))
+		return unmoved, nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(rights.period, cancel)()
 	p, err := w.readPage(ctx, q, at, status.Last)
-	end, _ := parsePosition(p.After)
-	if err == nil && len(p.Messages) > 0 {
-		err = w.checkLaterACLs(rights, end.ResumeAfter())
-	}
 	if err == nil && p.After != unmoved.After {
 		err = w.host.confirm(w.life, rights)
 	}
-	switch {
-	case errors.Is(err, errLaterACL), errors.Is(err, sdk.ErrCompacted):
-		return gap(), nil
-	case errors.Is(err, errUnfinished): // the next request continues the search
-		return unmoved, nil
-	case errors.Is(err, errRightsChanged): // the next request finds out whether that concerns the copy
+	if errors.Is(err, errRightsChanged) { // the next request finds out whether that concerns the copy
 		return unmoved, nil
 	}
 	return p, err
@@ -308,6 +296,9 @@ func (w *view) readPage(ctx context.Context, q followRequest, at message.Positio
 			return page{}, err
 		}
 		p.Messages = append(p.Messages, mustMarshal(element))
+		if q.Path != "" && msg.Header.Get(message.HeaderKind) == "gap" { // the copy has no use for what follows
+			return page{After: formatPosition(changes.at), Messages: p.Messages}, nil
+		}
 	}
 }
 

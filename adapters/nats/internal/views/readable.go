@@ -1,17 +1,12 @@
 package views
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -76,71 +71,5 @@ func (h *loginHost) confirm(ctx context.Context, r readable) error {
 	if err == nil && (now.digest != r.digest || r.period.Err() != nil || r.session != nil && now.session != r.session) {
 		return errRightsChanged
 	}
-	return err
-}
-
-var (
-	errLaterACL   = errors.New("an ACL in the subtree has changed")
-	errUnfinished = errors.New("the search for a changed ACL needs more time")
-)
-
-const maxSpans = 256 // of one view
-
-// span is a part of the change log in which a login with some rights sees no change of an ACL in a subtree.
-type span struct {
-	of          readable
-	after, last int64
-}
-
-// checkedSpans remembers the latest searches, so that a copy that is behind does not search the same changes for each page.
-type checkedSpans struct {
-	mu    sync.Mutex // guards spans
-	spans []span     // the least recently used is first
-}
-
-// extend joins a span with the known spans that it touches, remembers the result, and returns its end.
-func (c *checkedSpans) extend(s span) (last int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.spans = slices.DeleteFunc(c.spans, func(known span) bool {
-		joins := known.of == s.of && known.after <= s.last && s.after <= known.last
-		if joins {
-			s.after, s.last = min(s.after, known.after), max(s.last, known.last)
-		}
-		return joins
-	})
-	c.spans = append(slices.Delete(c.spans, 0, len(c.spans)/maxSpans), s)
-	return s.last
-}
-
-// checkLaterACLs returns errLaterACL if an ACL at or below a path has changed after a zxid. An ACL also hides the earlier
-// changes of its node, so a copy that is behind would get transactions without that node, and still show its old data.
-// It returns errUnfinished before the client would give up its request.
-func (w *view) checkLaterACLs(r readable, after int64) error {
-	status, err := w.statusOrEnd()
-	if err != nil || status.Last <= after {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(w.life, searchTime)
-	defer cancel()
-	found := false
-	checked := span{of: r, after: after, last: after}
-	want := sdk.Following{From: w.checked.extend(checked), Paths: w.Following.Paths, Kinds: []sdk.ChangeKind{sdk.ACLChanged}}
-	err = treeclient.ReadLog(ctx, w.host, want, status.Last, func(txn *sdk.Transaction) bool {
-		found = slices.ContainsFunc(txn.Changes, func(c sdk.Change) bool { return sdk.Below(c.Path, r.path) })
-		if !found {
-			checked.last = txn.Zxid
-		}
-		return !found && ctx.Err() == nil // a feed that need not wait may ignore ctx
-	})
-	switch {
-	case found:
-		err = errLaterACL
-	case ctx.Err() != nil:
-		err = cmp.Or(context.Cause(w.life), errUnfinished)
-	case err == nil:
-		checked.last = status.Last // ReadLog leaves out a progress mark beyond it
-	}
-	w.checked.extend(checked)
 	return err
 }

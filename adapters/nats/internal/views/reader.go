@@ -32,16 +32,17 @@ func (w *view) newReader(at message.Position, follow func(context.Context, fanou
 	r := &reader{format: w.Format, at: at, buffer: make([]sdk.Transaction, transactionBatch)}
 	r.format.Reuse = new(message.Message)
 	r.open = func(ctx context.Context, after int64) (sdk.Feed, error) {
-		return follow(ctx, fanout.Reader{Open: w.openFeed, After: after, Login: w.host})
+		open := func(ctx context.Context, after int64) (sdk.Feed, error) { return w.openFeed(ctx, after, r.root) }
+		return follow(ctx, fanout.Reader{Open: open, After: after, Login: w.host})
 	}
 	return r
 }
 
 // openFeed opens a feed of the core with all published changes that the login may read. A narrower one would alter the
-// indexes of the changes in their transactions.
-func (w *view) openFeed(ctx context.Context, after int64) (sdk.Feed, error) {
+// indexes of the changes in their transactions. root is that of a copy, or empty.
+func (w *view) openFeed(ctx context.Context, after int64, root string) (sdk.Feed, error) {
 	want := w.Following
-	want.From = after
+	want.From, want.WholeBelow = after, root
 	return w.host.Follow(ctx, want)
 }
 

@@ -38,7 +38,6 @@ type view struct {
 	clients map[uint64]struct{} // Views.mu guards it
 
 	following atomic.Int32 // the requests to follow that have a place
-	checked   checkedSpans // of checkLaterACLs
 
 	disconnect     func()        // disconnects the clients after the end; it may be called again
 	streamsChanged chan struct{} // gets a value when the accounts have other streams, unless one waits

@@ -36,7 +36,7 @@ var wholeBugs = []struct {
 		`if n.cfg.ID == "n2" && BUGAt(entry.Records, "\"number\":1,") { entry.Time += 60_000 }`, fails(teams.Digests),
 	},
 	{
-		"feed-ignores-the-login", "core/feedreader.go", "case s.KeepReadable(&got[i], r.login.who, aclOf):",
+		"feed-ignores-the-login", "core/feedreader.go", "case s.KeepReadable(&got[i], r.login.who, r.whole, aclOf):",
 		"case BUG:", fails(teams.Privacy),
 	},
 	{
