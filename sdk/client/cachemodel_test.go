@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -226,4 +227,49 @@ func TestReconnectOfACacheCostsWhatHasChanged(t *testing.T) {
 			o.Error("the new node is no child")
 		}
 	})
+}
+
+// A writer sets nodes in turn, several times in each round trip of the cache. The cache must show the writes in their order.
+func TestCacheShowsSingleWritesInOrderAndKeepsUp(t *testing.T) {
+	const nodes, writes = 7, 150
+	for name, load := range map[string]struct {
+		bytes int
+		acl   bool
+	}{
+		"too large for the server's list of changed nodes": {bytes: 900_000},
+		"each with a new ACL":                              {bytes: 8, acl: true},
+	} {
+		withOutages(t, func(o *outages) {
+			write := func(number int) {
+				path, data := fmt.Sprint("/a/", number%nodes), make([]byte, load.bytes)
+				binary.BigEndian.PutUint32(data, uint32(number))
+				o.write(sdk.Op{Kind: sdk.OpPut, Path: path, Data: data})
+				if load.acl {
+					_, err := o.writer.SetACL(o.Context(), path, sdk.OpenACL(), sdk.AnyVersion)
+					o.check(err)
+				}
+			}
+			for number := range nodes {
+				write(number)
+			}
+			k := o.cache("/a")
+			o.tamper.Store(new(func(b []byte) []byte { wait(5500 * time.Microsecond); return b }))
+			seen := map[uint32]bool{}
+			for number := nodes; number < writes; number++ {
+				write(number)
+				wait(time.Millisecond)
+				var shown []uint32
+				for _, node := range k.Snapshot()[1:] {
+					shown = append(shown, binary.BigEndian.Uint32(node.Data))
+				}
+				if len(shown) != nodes || slices.Max(shown)-slices.Min(shown) != nodes-1 {
+					o.Fatalf("%s: the cache shows the writes %v", name, shown)
+				}
+				seen[slices.Max(shown)] = true
+			}
+			if len(seen) < 3 {
+				o.Errorf("%s: the cache has shown only %d states", name, len(seen))
+			}
+		})
+	}
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -11,11 +12,13 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire/watchext"
 )
 
-// readsAtOnce is how many nodes a cache reads without waiting for the replies.
-const readsAtOnce = 64
+const (
+	readsAtOnce = 64   // nodes that a cache reads without waiting for the replies
+	maxBusy     = 4096 // nodes that a cache names in one multiRead
+)
 
 // readPending reads what the pending events name. Afterwards, the events that have come meanwhile are pending.
-func (s *cacheStep) readPending(ctx context.Context) error {
+func (s *cacheStep) readPending(ctx context.Context, round int) error {
 	events := s.pending
 	s.pending = nil
 	lost := map[string]bool{}
@@ -40,6 +43,9 @@ func (s *cacheStep) readPending(ctx context.Context) error {
 	err := s.readTrees(ctx, trees)
 	if err != nil {
 		return err
+	}
+	if round > 1 && s.cache.client.memory.continuity.extended() {
+		return s.readBusy(ctx, nodes)
 	}
 	return s.readNodes(ctx, nodes)
 }
@@ -122,9 +128,44 @@ func (s *cacheStep) readChanged(ctx context.Context) error {
 	if len(results) < 2 || len(results) != 1+len(results[0].Children) {
 		return nil
 	}
-	s.horizon = max(s.horizon, reply.Zxid)
-	for i, r := range results[1:] {
-		path, read := strings.Clone(results[0].Children[i]), reading{upTo: reply.Zxid}
+	return s.noteResults(results[0].Children, results[1:], reply.Zxid)
+}
+
+// readBusy reads nodes at one moment, together with those of the earlier rounds, which the writers are likely to change
+// again. So the step can end although the nodes are too large for readChanged.
+func (s *cacheStep) readBusy(ctx context.Context, paths []string) error {
+	for _, path := range paths {
+		s.busy[path] = true
+	}
+	paths = slices.Sorted(maps.Keys(s.busy))
+	if len(paths) > maxBusy {
+		clear(s.busy)
+	}
+	for chunk := range slices.Chunk(paths, maxBusy) {
+		reads := make([]sdk.Op, len(chunk))
+		for i, path := range chunk {
+			reads[i] = sdk.Op{Kind: sdk.OpGetData, Path: path}
+		}
+		var err error
+		reply, _ := s.cache.client.do(ctx, &sdk.Op{Kind: sdk.OpMultiRead, Ops: reads}, nil) // the results show a failure
+		if len(reply.Result.Multi) == len(chunk) {
+			err = s.noteResults(chunk, reply.Result.Multi, reply.Zxid)
+		} else { // the request or the reply is too long, or the single reads report the failure
+			clear(s.busy)
+			err = s.readNodes(ctx, chunk)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteResults keeps what a multiRead has found at a zxid, and takes the events that came before it.
+func (s *cacheStep) noteResults(paths []string, results []sdk.OpResult, zxid int64) error {
+	s.horizon = max(s.horizon, zxid)
+	for i, r := range results {
+		path, read := strings.Clone(paths[i]), reading{upTo: zxid}
 		if r.Code == sdk.OK { // with copies, so that one node does not keep the whole reply in memory
 			read.node = &Node{Path: path, Data: slices.Clone(r.Data), Stat: r.Stat}
 		}

@@ -8,10 +8,11 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire/watchext"
 )
 
-// Writers can overtake the reads of a step again and again. So the step asks for less after so many rounds.
+// Writers can overtake the reads of a step again and again. Grove can then read all changed nodes at once. With ZooKeeper,
+// and below /grove and /zookeeper, the step asks for less after so many rounds.
 const (
 	exactRounds = 3 // afterwards it waits only for the rest of a multi
-	multiRounds = 8 // afterwards it does that only if the server can read all changed nodes at once
+	multiRounds = 8 // afterwards it waits for no write
 )
 
 // cacheStep reads what a cache will show next, all at once. Only the goroutine of the cache uses it.
@@ -26,6 +27,7 @@ type cacheStep struct {
 	known   map[string]Node // nodes whose data the step need not read if they are unchanged
 	horizon int64           // the zxid of the latest reply
 	sizes   map[int64]int   // the number of events of each transaction
+	busy    map[string]bool // the nodes whose writers have overtaken the step
 }
 
 // reading is what a step has read of one node.
@@ -36,9 +38,14 @@ type reading struct {
 	refused bool // the client may not read it, but perhaps nodes below it
 }
 
+// isLeafSince reports whether the node is older than a zxid, and has never had a child. Its reading then covers its subtree.
+func (r reading) isLeafSince(zxid int64) bool {
+	return r.node != nil && r.node.Stat.Czxid < zxid && r.node.Stat.Cversion == 0 && r.node.Stat.NumChildren == 0
+}
+
 // newCacheStep returns a step that begins with the events that the step before has left pending.
 func newCacheStep(k *Cache, events *queue[sdk.Event], left []sdk.Event) *cacheStep {
-	s := &cacheStep{cache: k, events: events, read: map[string]reading{}, sizes: map[int64]int{}}
+	s := &cacheStep{cache: k, events: events, read: map[string]reading{}, sizes: map[int64]int{}, busy: map[string]bool{}}
 	s.known = k.nodes // without the lock, because only this goroutine changes them
 	if k.inherited != nil {
 		s.known = k.inherited
@@ -51,7 +58,7 @@ func newCacheStep(k *Cache, events *queue[sdk.Event], left []sdk.Event) *cacheSt
 func (s *cacheStep) run(ctx context.Context) error {
 	err := s.collect()
 	for round := 1; err == nil; round++ {
-		err = s.readPending(ctx)
+		err = s.readPending(ctx, round)
 		if err != nil || s.settle(round) {
 			break
 		}
@@ -83,7 +90,8 @@ func (s *cacheStep) add(events []sdk.Event) {
 // settle drops the pending events that the step has read, and reports whether the others can wait for the next step.
 func (s *cacheStep) settle(round int) bool {
 	s.pending = slices.DeleteFunc(s.pending, func(e sdk.Event) bool {
-		return e.Kind != EventLost && e.Zxid > 0 && e.Zxid <= s.read[e.Path].upTo
+		r := s.read[e.Path]
+		return e.Zxid > 0 && e.Zxid <= r.upTo && (e.Kind != EventLost || r.isLeafSince(e.Zxid))
 	})
 	extended := s.cache.client.memory.continuity.extended()
 	return !slices.ContainsFunc(s.pending, func(e sdk.Event) bool {
@@ -95,6 +103,6 @@ func (s *cacheStep) settle(round int) bool {
 		case e.Zxid <= 0:
 			return e.Kind == EventLost
 		}
-		return s.sizes[e.Zxid] > 1 && (round <= multiRounds || extended && !watchext.IsSystem(e.Path))
+		return extended && !watchext.IsSystem(e.Path) || s.sizes[e.Zxid] > 1 && round <= multiRounds
 	})
 }

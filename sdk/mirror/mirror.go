@@ -21,9 +21,6 @@ import (
 )
 
 // Update is one step of a copy. It leads to a state that the readable nodes have had, and never into a transaction.
-//
-// The sources [Client] and [Sessions] have an exception. If writers keep overtaking their reads, and the server cannot send
-// all changed nodes in one reply, an update can lack single writes up to its Zxid. A later update has them.
 type Update struct {
 	// Fresh says that the copy has started again, as it does at first. Changes then creates every node that exists.
 	// Drop all that you have derived from earlier updates, because nodes may have vanished without a change.
