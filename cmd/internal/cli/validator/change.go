@@ -64,7 +64,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			})
 		}),
 	}
-	from.addFlags(cmd.Flags())
+	from.addFlags(cmd.Flags(), env.Out)
 	addExcludeFlag(cmd.Flags(), &exclude)
 	v.addFlag(cmd.Flags())
 	impact.addFlags(cmd.Flags())

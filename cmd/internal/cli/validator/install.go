@@ -55,7 +55,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	in.source.addFlags(flags)
+	in.source.addFlags(flags, env.Out)
 	flags.StringArrayVar(&in.Paths, "path", nil, "check writes to paths that match `GLOB`, such as '/config/**'; can be repeated")
 	addExcludeFlag(flags, &in.Exclude)
 	flags.StringSliceVar(&in.Kinds, "kind", nil, "check these kinds of writes: create, set, delete, acl (default all)")

@@ -29,10 +29,10 @@ type dryRun struct {
 }
 
 // addFlags defines the flags that describe a rule that is not installed.
-func (tr *dryRun) addFlags(cmd *cobra.Command) {
+func (tr *dryRun) addFlags(cmd *cobra.Command, out *cli.Output) {
 	tr.cmd = cmd
 	flags := cmd.Flags()
-	tr.source.addFlags(flags)
+	tr.source.addFlags(flags, out)
 	flags.StringArrayVar(&tr.Paths, "path", nil, "check writes to paths that match `GLOB`; can be repeated (default /**)")
 	addExcludeFlag(flags, &tr.Exclude)
 	flags.StringSliceVar(&tr.Kinds, "kind", nil, "check these kinds of writes: create, set, delete, acl (default all)")
@@ -170,7 +170,7 @@ func scanCommand(env *cli.Env) *cobra.Command {
 			return printSummary(env.Out, "nodes", count)
 		}),
 	}
-	tr.addFlags(cmd)
+	tr.addFlags(cmd, env.Out)
 	cmd.Flags().Var(&tr.writer, "as", "try a module with a writer that has this `IDENTITY`, such as sasl:ann; can be repeated (default yours)")
 	return cmd
 }
@@ -204,7 +204,7 @@ func replayCommand(env *cli.Env) *cobra.Command {
 			return printSummary(env.Out, "writes", count)
 		}),
 	}
-	tr.addFlags(cmd)
+	tr.addFlags(cmd, env.Out)
 	cmd.Flags().Int64Var(&from, "from", -1, "check the writes after this `ZXID`; -1: those that the server has in memory")
 	return cmd
 }

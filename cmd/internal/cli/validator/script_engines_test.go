@@ -45,6 +45,30 @@ func TestAFileWinsOverTheEngineOfItsName(t *testing.T) {
 	}
 }
 
+func TestAnEngineThatEveryUserCanChangeGetsOneWarning(t *testing.T) {
+	for public, want := range map[string]int{"rules": 0, "data/grove/validators": 1, "data/grove/validators/rego.wasm": 1} {
+		workIn(t, map[string]string{
+			"data/grove/validators/rego.wasm": acceptingEngine(),
+			"rules/a.rule.yaml":               "{paths: [/a], settings: script, module: rego}",
+			"rules/b.rule.yaml":               "{paths: [/b], settings: script, module: rego}",
+			"rules/a.cases.yaml":              oneCase,
+			"rules/script":                    "text",
+		})
+		dir, _ := os.Getwd()
+		t.Setenv("XDG_DATA_HOME", filepath.Join(dir, "data"))
+		if err := os.Chmod(public, 0o777); err != nil {
+			t.Fatal(err)
+		}
+		for _, args := range []string{"-f rules", "--module rego --settings rules/script rules/a.cases.yaml"} {
+			var stderr strings.Builder
+			_, err := clitest.Run(t.Context(), Commands, &stderr, strings.Fields("validator test "+args)...)
+			if got := stderr.String(); err != nil || strings.Count(got, "chmod o-w '"+filepath.Join(dir, public)+"'\n") != want {
+				t.Errorf("%s, when %s is public: %v\n%s", args, public, err, got)
+			}
+		}
+	}
+}
+
 func TestACaseThatNeedsMoreThanHalfOfItsFuelGetsAWarning(t *testing.T) {
 	const drop = 0x1a
 	body := strings.Repeat(string(wasmtest.Code(wasmtest.I64(0), drop)), 500) + string(wasmtest.I64(0)) // about 1,000 fuel

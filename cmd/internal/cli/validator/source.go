@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/bundle"
@@ -26,6 +27,7 @@ type source struct {
 	edition int // 0: the default
 
 	flags *pflag.FlagSet
+	out   *cli.Output // for warnings
 
 	moduleFile, schemaFile, settingsFile string
 	builtin                              string
@@ -39,8 +41,8 @@ var kindFlags = []string{"schema", "cel", "builtin", "module"}
 
 var errNoValidator = errors.New("name the validator with one of --schema, --cel, --builtin and --module")
 
-func (s *source) addFlags(flags *pflag.FlagSet) {
-	s.flags, flags.SortFlags = flags, false
+func (s *source) addFlags(flags *pflag.FlagSet, out *cli.Output) {
+	s.flags, s.out, flags.SortFlags = flags, out, false
 	flags.StringVar(&s.schemaFile, "schema", "", "`FILE` with a JSON Schema, in JSON or YAML, that the data must fit; also a CRD, or FILE#/POINTER")
 	s.expressions.addFlags(flags)
 	s.format.addFlags(flags)
@@ -120,7 +122,7 @@ func (s *source) read(ctx context.Context) (e rules.Edits, m *rules.Module, err 
 	case "module":
 		var code []byte
 		resume := timeout.Pause(ctx) // a download has its own limit
-		code, err = readModule(ctx, s.moduleFile)
+		code, err = readModule(ctx, s.out, s.moduleFile)
 		resume()
 		m = rules.NewModule(code)
 		e["module"] = rules.Quote(m.Digest)
@@ -151,11 +153,12 @@ func (s *source) candidate(ctx context.Context, base admit.Rule, v *vetting) (ca
 }
 
 // readModule returns the module that a flag or an argument names.
-func readModule(ctx context.Context, name string) (code []byte, err error) {
+func readModule(ctx context.Context, out *cli.Output, name string) (code []byte, err error) {
 	if modulefile.IsEngine(".", name) {
 		if name, err = modulefile.FindEngine(name); err != nil {
 			return nil, err
 		}
+		modulefile.WarnIfPublic(name, out.Notef)
 	}
 	return modulefile.Read(ctx, name)
 }

@@ -58,7 +58,7 @@ func testCommand(out *cli.Output) *cobra.Command {
 
 // compareFolder checks every rule of a folder, and runs all cases.
 func compareFolder(ctx context.Context, out *cli.Output, folder string, allowWeak bool) error {
-	rules, err := readFolder(ctx, folder)
+	rules, err := readFolder(ctx, out, folder)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ type casesFunc func(context.Context, *cli.Output, *harness, *caseFile) error
 // casesCommand completes a command that takes a validator and a file of test cases.
 func casesCommand(out *cli.Output, vet *vetting, do casesFunc, cmd *cobra.Command) *cobra.Command {
 	var from source
-	from.addFlags(cmd.Flags())
+	from.addFlags(cmd.Flags(), out)
 	cmd.Args = cobra.MatchAll(cli.RangeArgs(1, 2), func(cmd *cobra.Command, args []string) error {
 		if len(args) == 2 {
 			if err := cmd.Flags().Set("module", args[0]); err != nil {

@@ -1,6 +1,7 @@
 package modulefile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -30,7 +31,7 @@ func IsEngine(dir, name string) bool {
 }
 
 // FindEngine returns the file of a script engine. If none is installed, the error names the directories that it ignores,
-// and has the commands that build the engine.
+// and has the commands that make Grove use an ignored engine, or else those that build the engine.
 func FindEngine(name string) (string, error) {
 	program, _ := os.Executable() // without it, the other directories remain
 	return findEngine(name, program)
@@ -38,14 +39,17 @@ func FindEngine(name string) (string, error) {
 
 func findEngine(name, program string) (string, error) {
 	var dirs, ignored []string
-	ignore := func(dir, reason string) {
-		if _, err := os.Stat(filepath.Join(dir, name+".wasm")); err == nil {
+	own, cure := userDirectory(), ""
+	ignore := func(dir, reason, command string) {
+		file := filepath.Join(dir, name+".wasm")
+		if _, err := os.Stat(file); err == nil {
 			ignored = append(ignored, fmt.Sprintf("%s, because %s", dir, reason))
+			cure = cmp.Or(cure, command, fmt.Sprintf("mkdir -p %[1]s && cp -- %[2]s %[1]s", quote(own), quote(file)))
 		}
 	}
 	addBelow := func(parent, path string) {
 		if dir := filepath.Join(parent, path); isPublic(parent) {
-			ignore(dir, "every user can write to "+parent)
+			ignore(dir, "every user can write to "+parent, chmodCommand(parent))
 		} else {
 			dirs = append(dirs, dir)
 		}
@@ -56,9 +60,8 @@ func findEngine(name, program string) (string, error) {
 		addBelow(filepath.Dir(bin), "share/grove/validators")
 	}
 	if data := os.Getenv("XDG_DATA_HOME"); data != "" && !filepath.IsAbs(data) {
-		ignore(filepath.Join(data, "grove", "validators"), "XDG_DATA_HOME is not an absolute path")
+		ignore(filepath.Join(data, "grove", "validators"), "XDG_DATA_HOME is not an absolute path", "")
 	}
-	own := userDirectory()
 	for _, dir := range []string{own, systemDirectory} {
 		if !slices.Contains(dirs, dir) {
 			dirs = append(dirs, dir)
@@ -78,14 +81,37 @@ func findEngine(name, program string) (string, error) {
 	for _, dir := range ignored {
 		cause += "; Grove ignores " + dir
 	}
+	if cure != "" {
+		return "", fmt.Errorf("%s\nIf you trust that engine, run:\n  %s", cause, cure)
+	}
 	return "", fmt.Errorf("%s\nTo build it, install %s, and run:\n%s", cause, engineNeeds[name], buildCommands(name, sourceVersion(), own))
 }
 
-// isPublic reports whether every user can put an engine below a directory, as in /tmp. Windows has no such mode.
-func isPublic(dir string) bool {
-	info, err := os.Stat(dir)
+// isPublic reports whether every user can write to a file or directory, as to /tmp. Windows has no such mode.
+func isPublic(path string) bool {
+	info, err := os.Stat(path)
 	return err == nil && runtime.GOOS != "windows" && info.Mode().Perm()&0o002 != 0
 }
+
+// chmodCommand returns the command that protects a public path, or "" if users are meant to share it, as they do /tmp.
+func chmodCommand(path string) string {
+	if info, err := os.Stat(path); err != nil || info.Mode()&os.ModeSticky != 0 {
+		return ""
+	}
+	return "chmod o-w " + quote(path)
+}
+
+// WarnIfPublic prints a warning if every user can change the file of an engine, or its directory.
+func WarnIfPublic(file string, printf func(format string, args ...any)) {
+	for _, path := range []string{filepath.Dir(file), file} {
+		if isPublic(path) {
+			printf("warning: every user can change the script engine %s; run: chmod o-w %s", file, quote(path))
+		}
+	}
+}
+
+// quote returns a path as a word for the shell.
+func quote(path string) string { return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'" }
 
 // userDirectory returns the directory for the engines that the user builds.
 func userDirectory() string {
@@ -111,7 +137,7 @@ func sourceVersion() string {
 // buildCommands returns shell commands that build an engine into dir. With a version, they use the source in Go's module
 // cache, whose files are not executable. With -C /, the go command ignores the project in the working directory.
 func buildCommands(name, version, dir string) string {
-	dir = "'" + strings.ReplaceAll(dir, "'", `'\''`) + "'"
+	dir = quote(dir)
 	if version == "" {
 		return fmt.Sprintf(`  # In your clone of Grove:
   mkdir -p %[1]s && examples/validators/%[2]s/build.sh %[1]s/%[2]s.wasm`, dir, name)

@@ -2,7 +2,9 @@ package modulefile
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -86,6 +88,27 @@ func TestTheErrorNamesAnIgnoredDirectory(t *testing.T) {
 		want := "; Grove ignores " + strings.ReplaceAll(step.want, "ROOT", root) + "\n"
 		if _, err := findEngine("rego", program); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("with %s: %v", step.file, err)
+		}
+	}
+}
+
+// The user obeys the advice. A directory such as /tmp must stay open to all users.
+func TestTheAdviceForAnIgnoredEngineWorks(t *testing.T) {
+	for _, mode := range []os.FileMode{0o777, 0o777 | os.ModeSticky} {
+		root := t.TempDir()
+		t.Setenv("XDG_DATA_HOME", root+"/data")
+		defer func(was string) { systemDirectory = was }(systemDirectory)
+		systemDirectory = root + "/system"
+		bin := root + "/ann's bin"
+		touch(t, bin+"/validators/rego.wasm")
+		if err := os.Chmod(bin, mode); err != nil {
+			t.Fatal(err)
+		}
+		_, advice := findEngine("rego", touch(t, bin+"/grove"))
+		_, command, _ := strings.Cut(fmt.Sprint(advice), "If you trust that engine, run:")
+		output, _ := exec.CommandContext(t.Context(), "sh", "-c", command).CombinedOutput()
+		if _, err := findEngine("rego", bin+"/grove"); err != nil || isPublic(bin) != (mode != 0o777) {
+			t.Errorf("with mode %v, after %q, which prints %q: %v", mode, command, output, err)
 		}
 	}
 }
