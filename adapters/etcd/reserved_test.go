@@ -118,6 +118,22 @@ func TestWatchersOfThePastWaitWithoutEventsAndMissNone(t *testing.T) {
 	})
 }
 
+// A change and a delete have a previous value, which can be empty.
+func TestWatchersThatKeepUpNeverReadTheHistory(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node := &pageCounter{Node: openNode(t)}
+		f := serve(t, node, nil)
+		stream := f.watch(0)
+		synctest.Wait()
+		for _, value := range []string{"1", "", "3"} {
+			f.put("/a", value, 0)
+		}
+		must(f.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("/a")}))
+		expect(t, "the events", fmt.Sprint(stream.until(5)), "[/a=1@2/2/1< /a=@2/3/2</a=1@2/2/1 /a=3@2/4/3</a=@2/3/2 /a=@0/5/0</a=3@2/4/3]")
+		expect(t, "pages of the history", node.pages.Load(), 0)
+	})
+}
+
 func TestLargeReadsOfThePastTakeTurnsAndAreWhole(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		f := serve(t, openNode(t), smallBudget)

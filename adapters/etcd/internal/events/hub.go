@@ -2,7 +2,7 @@
 //
 // While it has a subscriber, the hub follows the feed and keeps the newest events. A watcher has only a position and no
 // buffer, so a slow client costs no memory. A watcher that begins in the past, or falls behind the hub's events, reads from
-// the server's history.
+// the server's history. So do the watchers of a large revision.
 //
 // The caller runs Hub.Run, which is the only goroutine. One lock guards the hub and its subscribers.
 package events

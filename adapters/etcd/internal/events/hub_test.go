@@ -3,6 +3,7 @@ package events
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -187,4 +188,60 @@ func TestAWatcherCannotStartAtACompactedRevisionThatTheHubHas(t *testing.T) {
 			t.Errorf("the watcher gets %+v", batch)
 		}
 	})
+}
+
+// lateMemory has no room until the test closes freed.
+type lateMemory struct {
+	freed    chan struct{}
+	reserved int
+}
+
+func (m *lateMemory) TryReserve(bytes int) bool { return bytes <= m.reserved }
+
+func (m *lateMemory) MaxReply() int { return math.MaxInt }
+
+func (m *lateMemory) Reserve(_ context.Context, bytes int) error {
+	<-m.freed
+	m.reserved = bytes
+	return nil
+}
+
+func TestAWatcherTakesTheHubsEventsOnlyWhenItHasTheMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, subscriber := start(t)
+		memory, batches := &lateMemory{freed: make(chan struct{})}, make(chan Batch, 1)
+		subscriber.Memory = memory
+		_, _, _ = subscriber.Watch(t.Context(), sdk.KeySpan{Start: "/a"}, 0)
+		source.put(1000, true, "/a")
+		<-subscriber.Wake()
+		go func() {
+			batch, _ := subscriber.Next(t.Context())
+			batches <- batch
+		}()
+		synctest.Wait()
+		source.put(1000, true, "/a")
+		synctest.Wait()
+		close(memory.freed)
+		if batch := <-batches; len(batch.Events) != 2 || memory.reserved < 2000 || source.histories > 0 {
+			t.Errorf("%d events in %d bytes after %d reads of the history", len(batch.Events), memory.reserved, source.histories)
+		}
+	})
+}
+
+func TestOnlyTheHistoryHasARevisionThatExceedsABatch(t *testing.T) {
+	for keys, size := range map[int]int{batchEvents + 1: 1, 3: batchBytes} {
+		synctest.Test(t, func(t *testing.T) {
+			source, subscriber := start(t)
+			_, _, _ = subscriber.Watch(t.Context(), sdk.KeyPrefix("/"), 0)
+			names := make([]string, keys)
+			for i := range names {
+				names[i] = fmt.Sprint("/", i)
+			}
+			source.put(size, true, names...)
+			<-subscriber.Wake()
+			if batch, _ := subscriber.Next(t.Context()); len(batch.Events) != keys || source.histories != 1 {
+				t.Errorf("%d of %d events after %d reads of the history", len(batch.Events), keys, source.histories)
+			}
+		})
+	}
 }

@@ -12,6 +12,8 @@ const (
 	recentBytes = 4 << 20
 	// eventBytes is about the memory of an event beside its key and data.
 	eventBytes = 192
+	// MessageBytes is about the memory that an event of a response takes beside its keys and values.
+	MessageBytes = 400
 )
 
 // A batch ends with the revision that passes one of these limits.
@@ -42,16 +44,19 @@ func sizeOf(e *sdk.KeyEvent) int {
 	return len(e.Key.Key) + len(e.Key.Data) + len(e.Previous.Data)
 }
 
-// add appends a revision and drops the oldest. If the feed has left out previous data, only the history can tell the
-// revision.
+func lacksPrevious(e sdk.KeyEvent) bool { return e.Previous != nil && e.Previous.Data == nil }
+
+// add appends a revision and drops the oldest. It leaves a revision to the history if the feed has left out previous data,
+// or if the events exceed a batch: only the history divides a revision.
 func (r *recent) add(next revision) {
-	if slices.ContainsFunc(next.events, func(e sdk.KeyEvent) bool { return e.Previous != nil && e.Previous.Data == nil }) {
-		*r = recent{first: next.number + 1}
-		return
-	}
 	next.bytes = eventBytes
 	for i := range next.events {
 		next.bytes += eventBytes + sizeOf(&next.events[i])
+	}
+	large := len(next.events) > batchEvents || len(next.events) > 1 && next.bytes > 2*batchBytes
+	if large || slices.ContainsFunc(next.events, lacksPrevious) {
+		*r = recent{first: next.number + 1}
+		return
 	}
 	r.revisions, r.bytes = append(r.revisions, next), r.bytes+next.bytes
 	for r.bytes > recentBytes && len(r.revisions) > 1 {
@@ -60,9 +65,10 @@ func (r *recent) add(next revision) {
 	}
 }
 
-// read returns the events of a span from a revision on, and the revision up to which it has looked.
-func (r *recent) read(span sdk.KeySpan, from, newest int64) (events []sdk.KeyEvent, last int64) {
-	bytes, scanned := 0, 0
+// read returns the events of a span from a revision on, the bytes of their keys and values, and the revision up to which it
+// has looked.
+func (r *recent) read(span sdk.KeySpan, from, newest int64) (events []sdk.KeyEvent, bytes int, last int64) {
+	scanned := 0
 	for _, next := range r.revisions[sort.Search(len(r.revisions), func(i int) bool { return r.revisions[i].number >= from }):] {
 		for i := range next.events {
 			if e := &next.events[i]; span.Has(e.Key.Key) {
@@ -70,8 +76,8 @@ func (r *recent) read(span sdk.KeySpan, from, newest int64) (events []sdk.KeyEve
 			}
 		}
 		if scanned += len(next.events) + 1; bytes >= batchBytes || len(events) >= batchEvents || scanned >= batchScanned {
-			return events, next.number
+			return events, bytes, next.number
 		}
 	}
-	return events, newest
+	return events, bytes, newest
 }

@@ -11,7 +11,7 @@ import (
 
 // Subscriber holds the watchers of one goroutine.
 type Subscriber struct {
-	Memory budget.Reserver // in which the host reserves the events that it reads from the history; may be nil
+	Memory budget.Reserver // in which Next reserves the events of a batch; may be nil
 
 	hub  *Hub
 	wake chan struct{}
@@ -113,11 +113,19 @@ func signal(wake chan<- struct{}) {
 // Next returns a batch, possibly without events, for the watcher that has waited longest. The caller must read the rest of
 // its revision, cancel a watcher whose batch is compacted, and close the subscriber after an error.
 func (s *Subscriber) Next(ctx context.Context) (Batch, error) {
-	batch, from := s.nextRecent()
+	w := s.take()
+	if w == nil {
+		return Batch{}, nil
+	}
+	batch, from, lacks := s.readRecent(w)
+	for ; lacks > 0; batch, from, lacks = s.readRecent(w) {
+		if err := s.Memory.Reserve(ctx, lacks); err != nil {
+			return Batch{}, err
+		}
+	}
 	if from == 0 {
 		return batch, nil
 	}
-	w := batch.Watcher
 	history, err := s.readHistory(ctx, w.span, from, 0)
 	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](err); ok {
 		batch.Compacted = compacted.Floor
@@ -166,26 +174,37 @@ func upTo(events []sdk.KeyEvent, revision int64) []sdk.KeyEvent {
 	return events[:sort.Search(len(events), func(i int) bool { return events[i].Key.Modified > revision })]
 }
 
-// nextRecent works like Next if the hub has the events. Otherwise it returns the revision from which to read the history.
-func (s *Subscriber) nextRecent() (batch Batch, from int64) {
+// take returns the watcher that has waited longest, or nil.
+func (s *Subscriber) take() (w *Watcher) {
 	s.hub.mu.RLock()
 	defer s.hub.mu.RUnlock()
-	var w *Watcher
 	for ok := false; !ok; _, ok = s.watchers[w] {
 		if len(s.behind) == 0 {
-			return Batch{}, 0
+			return nil
 		}
 		w, s.behind[0], s.behind = s.behind[0], nil, s.behind[1:]
 	}
 	if len(s.behind) > 0 {
 		signal(s.wake)
 	}
-	if batch = (Batch{Watcher: w, Revision: s.hub.revision}); w.past || w.next < s.hub.recent.first {
-		return batch, w.next
+	return w
+}
+
+// readRecent returns the next batch of a watcher if the hub has the events. Otherwise it returns the revision from which to
+// read the history. If the subscriber lacks the memory, it returns only the bytes to wait for: a wait holds no events.
+func (s *Subscriber) readRecent(w *Watcher) (_ Batch, from int64, lacks int) {
+	s.hub.mu.RLock()
+	defer s.hub.mu.RUnlock()
+	if w.past || w.next < s.hub.recent.first {
+		return Batch{Watcher: w, Revision: s.hub.revision}, w.next, 0
 	}
-	batch.Events, batch.Revision = s.hub.recent.read(w.span, w.next, s.hub.revision)
-	s.advance(w, batch.Revision)
-	return batch, 0
+	events, bytes, last := s.hub.recent.read(w.span, w.next, s.hub.revision)
+	bytes += len(events) * MessageBytes
+	if s.Memory != nil && !s.Memory.TryReserve(bytes) {
+		return Batch{}, 0, bytes
+	}
+	s.advance(w, last)
+	return Batch{Watcher: w, Events: events, Revision: last}, 0, 0
 }
 
 // advance notes that a watcher has got its events up to a revision. The caller holds the hub's lock.

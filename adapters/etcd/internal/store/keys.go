@@ -43,9 +43,9 @@ func (k *Keys) Events(ctx context.Context, span sdk.KeySpan, from, offset int64)
 	return k.host.KeyEventPage(ctx, k.root, span, from, offset)
 }
 
-// Feed returns a feed of the changes after a zxid.
+// Feed returns a feed of the changes after a zxid. It has the previous values, without which the hub cannot keep an event.
 func (k *Keys) Feed(ctx context.Context, zxid int64) (sdk.Feed, error) {
-	return k.host.Follow(ctx, sdk.Following{From: zxid, Paths: []string{string(k.root) + "/**"}, Patient: true})
+	return k.host.Follow(ctx, sdk.Following{From: zxid, Paths: []string{string(k.root) + "/**"}, Details: true, Patient: true})
 }
 
 // Revision returns the newest revision at this member, or 0 if the root is gone.

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/events"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -22,10 +23,10 @@ func (m eventMemory) Reserve(ctx context.Context, bytes int) error {
 func (m eventMemory) MaxReply() int { return math.MaxInt }
 
 // responseBytes returns the memory that the messages of events and their encoding take.
-func (w *watcher) responseBytes(events []sdk.KeyEvent) (bytes int) {
-	for i := range events {
-		e := &events[i]
-		bytes += eventBytes + len(e.Key.Key) + len(e.Key.Data)
+func (w *watcher) responseBytes(all []sdk.KeyEvent) (bytes int) {
+	for i := range all {
+		e := &all[i]
+		bytes += events.MessageBytes + len(e.Key.Key) + len(e.Key.Data)
 		if e.Previous != nil && w.request.GetPrevKv() {
 			bytes += len(e.Previous.Data)
 		}

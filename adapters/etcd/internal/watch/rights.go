@@ -37,6 +37,9 @@ func (s *stream) dropForbidden(ctx context.Context, unsent *events.Watcher) erro
 func (s *stream) checkEvents(ctx context.Context, all []sdk.KeyEvent) error {
 	s.reads = s.reads[:0]
 	for i := range all {
+		if i > 0 && all[i].Key.Key == all[i-1].Key.Key { // a client that may read a revision of a key may read the later ones
+			continue
+		}
 		s.reads = append(s.reads, sdk.KeyRead{Span: sdk.KeySpan{Start: all[i].Key.Key}, Revision: max(all[i].Key.Modified-1, 1)})
 	}
 	err := s.caller.CheckReads(ctx, s.reads)

@@ -22,8 +22,6 @@ import (
 const (
 	// watcherBytes is about the memory that a watcher takes beside its keys.
 	watcherBytes = 640
-	// eventBytes is about the memory that an event of a response takes beside its keys and values.
-	eventBytes = 400
 	// noID is the id in a response for the whole stream, and for a watcher that was refused.
 	noID = -1
 )
@@ -185,7 +183,7 @@ func (s *stream) sendBatch(ctx context.Context, w *watcher, batch events.Batch) 
 		}
 		more := w.messages(batch.Events)
 		for _, event := range more {
-			size += eventBytes + 2*proto.Size(event)
+			size += events.MessageBytes + 2*proto.Size(event)
 		}
 		fragments = fragments || !s.call.TryReserveInShare(size)
 		if fragments && len(more) > 0 {
