@@ -1,10 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +31,8 @@ func (e *etcd) put(ctx context.Context, servers []string, l load) (measured, err
 			_ = c.Close()
 		}
 	}()
-	for i := range (l.sessions + perConnection - 1) / perConnection {
+	shared := cmp.Or(l.shared, perConnection)
+	for i := range (l.sessions + shared - 1) / shared {
 		c, err := e.connect(ctx, servers[i%len(servers)])
 		if err != nil {
 			return measured{}, err
@@ -38,8 +42,15 @@ func (e *etcd) put(ctx context.Context, servers []string, l load) (measured, err
 	if err := lay(ctx, clients[0]); err != nil {
 		return measured{}, err
 	}
-	if l.what == "watch" {
+	switch l.what {
+	case "watch":
 		return fanOut(ctx, clients, l)
+	case "events":
+		return flood(ctx, clients, l)
+	case "same large":
+		return putLarge(ctx, clients, l, 1)
+	case "new large":
+		return putLarge(ctx, clients, l, 64)
 	}
 	return pump(l, func(i, _ int) error { return ask(ctx, clients[i%len(clients)], l.what) })
 }
@@ -93,6 +104,20 @@ func ask(ctx context.Context, c *clientv3.Client, what string) (err error) {
 	return err
 }
 
+// putLarge overwrites a few keys of each session with random values of 256 KiB, which it takes in turn from so many.
+func putLarge(ctx context.Context, clients []*clientv3.Client, l load, different int) (measured, error) {
+	const keysOfSession = 6
+	values, random, buffer := make([]string, different), rand.NewChaCha8([32]byte{}), make([]byte, 256<<10)
+	for i := range values {
+		_, _ = random.Read(buffer) // never fails
+		values[i] = string(buffer)
+	}
+	return pump(l, func(i, n int) error {
+		_, err := clients[i%len(clients)].Put(ctx, key(i*keysOfSession+n%keysOfSession), values[(n*l.sessions+i)%different])
+		return err
+	})
+}
+
 // putGuarded changes the first key if nobody else has since it was read. Like Kubernetes, it reads the key again in the
 // transaction that fails, and tries until it succeeds.
 func putGuarded(ctx context.Context, c *clientv3.Client) error {
@@ -120,17 +145,56 @@ func summary(times []time.Duration, start time.Time) measured {
 		p50: times[len(times)/2], p99: times[len(times)*99/100], p999: times[len(times)*999/1000]}
 }
 
-// fanOut has as many watchers as sessions wait for one key, and writes it so many times.
-func fanOut(ctx context.Context, clients []*clientv3.Client, l load) (measured, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var watches []clientv3.WatchChan
-	for i := range l.sessions {
+// watchFirstKey spreads watchers of the first key over the clients, and waits until they exist. They end with ctx.
+func watchFirstKey(ctx context.Context, clients []*clientv3.Client, watchers int) (watches []clientv3.WatchChan) {
+	for i := range watchers {
 		watches = append(watches, clients[i%len(clients)].Watch(ctx, key(0), clientv3.WithCreatedNotify()))
 	}
 	for _, w := range watches {
 		<-w // it is there
 	}
+	return watches
+}
+
+// flood has as many watchers as sessions wait for one key, which all clients write without waiting for the watchers. An
+// operation is one event at one watcher.
+func flood(ctx context.Context, clients []*clientv3.Client, l load) (measured, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	watches := watchFirstKey(ctx, clients, l.sessions)
+	times, start := make([][]time.Duration, len(watches)), time.Now()
+	write := func(c int) (err error) { // the value is the time of the put
+		for n := c; n < l.count && err == nil; n += len(clients) {
+			_, err = clients[c].Put(ctx, key(0), strconv.Itoa(int(time.Since(start))))
+		}
+		return err
+	}
+	err := together(len(watches)+len(clients), func(i int) error {
+		if i >= len(watches) {
+			return write(i - len(watches))
+		}
+		for len(times[i]) < l.count {
+			response := <-watches[i]
+			if len(response.Events) == 0 {
+				return cmp.Or(response.Err(), ctx.Err(), errNoEvents)
+			}
+			for _, e := range response.Events {
+				written, _ := strconv.Atoi(string(e.Kv.Value))
+				times[i] = append(times[i], time.Since(start)-time.Duration(written))
+			}
+		}
+		return nil
+	})
+	return summary(slices.Concat(times...), start), err
+}
+
+var errNoEvents = errors.New("a watch has ended before its last event")
+
+// fanOut has as many watchers as sessions wait for one key, and writes it so many times.
+func fanOut(ctx context.Context, clients []*clientv3.Client, l load) (measured, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watches := watchFirstKey(ctx, clients, l.sessions)
 	var times []time.Duration
 	start := time.Now()
 	for range l.count {

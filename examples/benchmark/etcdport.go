@@ -51,6 +51,18 @@ func etcdTasks(s sizes, size string) (tasks []task) {
 	return append(tasks, after.in("etcd"))
 }
 
+// heavyEtcdTasks returns the loads of etcd's client that get new clusters, because their data would slow down later loads.
+func heavyEtcdTasks(s sizes) []task {
+	row := func(name string, l load) task {
+		return steady(etcdRates, "three servers, "+name, l, "").forEtcdClients("etcd")
+	}
+	return []task{
+		row("events for 1,000 watchers of one key", load{what: "events", sessions: 1000, shared: 100, count: 300}),
+		row("puts of 256 KiB, the same value, 8 × 1", load{what: "same large", sessions: 8, depth: 1, shared: 3, duration: s.duration}),
+		row("puts of 256 KiB, new values, 8 × 1", load{what: "new large", sessions: 8, depth: 1, shared: 3, duration: s.duration}),
+	}
+}
+
 // etcdTable returns a table of Grove's frontend beside etcd, or "" if it was not measured. A table of rates also has the
 // processor time of an operation.
 func etcdTable(outcomes []*outcome, in table) (text string) {

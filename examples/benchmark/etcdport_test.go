@@ -42,7 +42,10 @@ func TestEtcdTables(t *testing.T) {
 }
 
 func TestEtcdPartsStartOnlyTheirServers(t *testing.T) {
-	for _, tasks := range [][]task{choose(ofThree(quick), "three", []string{"etcd"}), choose(keyTasks(1000), "keys", []string{"keys"})} {
+	for _, tasks := range [][]task{
+		choose(ofThree(quick), "three", []string{"etcd"}), choose(heavyEtcdTasks(quick), "three", []string{"etcd"}),
+		choose(keyTasks(1000), "keys", []string{"keys"}),
+	} {
 		if !needed(etcds(""), tasks) || !needed(grovesWithEtcd(""), tasks) || needed(groves(""), tasks) || needed(zookeepers("", "", ""), tasks) {
 			t.Errorf("%s: the wrong servers start", tasks[1].title())
 		}

@@ -151,6 +151,7 @@ func (b *bench) run(ctx context.Context, parts []string, out io.Writer) (err err
 		},
 		func() ([]*outcome, error) { return b.phase(ctx, 1, choose(ofOne(b.sizes), "one", parts)) },
 		func() ([]*outcome, error) { return b.phase(ctx, 3, choose(ofThree(b.sizes), "three", parts)) },
+		func() ([]*outcome, error) { return b.phase(ctx, 3, choose(heavyEtcdTasks(b.sizes), "three", parts)) },
 		func() ([]*outcome, error) {
 			find, du := searching(b.sizes, "find", "/", "--data=old-db"), searching(b.sizes, "du", "/")
 			return b.filled(ctx, choose([]task{fill(b.sizes.nodes), find, du, restart(b.sizes.nodes)}, "full", parts))

@@ -7,12 +7,13 @@ import (
 
 // load is a steady load.
 type load struct {
-	what     string // get, set, mixed (nine reads to a write), watch; for etcd's client also linearizable; for teams also clickhouse
+	what     string // get, set, mixed (nine reads to a write), watch; etcd.put has more for etcd's client; for teams also clickhouse
 	sessions int
 	depth    int    // requests that each keeps unanswered
 	data     string // what is written; "": 100 random bytes
 	duration time.Duration
-	count    int  // of writes that are watched, with watch, which has no duration
+	count    int  // of writes that are watched, with watch and events, which have no duration
+	shared   int  // sessions of etcd's client on one connection; 0: perConnection
 	lockstep bool // see watched
 }
 
