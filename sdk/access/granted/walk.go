@@ -19,7 +19,7 @@ const aheadNodes, aheadBytes = 4000, 4 << 20
 type Walk struct {
 	// Read sends a request. Its error wraps the sdk.Code of a refusal.
 	Read func(sdk.Op) (sdk.Result, error)
-	// Private returns the sorted names of the children at which the walk goes on below a node that the client may not read.
+	// Private returns the sorted names of the children to visit below a node that the client may not read.
 	Private func(path string) []string
 	// Visit gets each node. A private node has CodeNoAuth and only a path. An error ends the walk.
 	Visit func(*sdk.OpResult) error

@@ -41,7 +41,7 @@ func (e *evenTree) read(op sdk.Op) (page sdk.Result, _ error) {
 	return page, nil
 }
 
-// Whatever the shape of a tree, a walk visits each node once and in order, needs few round trips, and holds few nodes.
+// In a tree of any shape, a walk visits each node once and in order, needs few round trips, and holds few nodes.
 func TestWalkOfLargeTrees(t *testing.T) {
 	for _, test := range []struct {
 		fanOut                       []int
