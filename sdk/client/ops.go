@@ -202,6 +202,6 @@ func (c *Client) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 // plainKinds are the operations that change nothing about the session.
 var plainKinds = []sdk.OpKind{
 	sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpDelete, sdk.OpExists, sdk.OpGetData, sdk.OpSetData,
-	sdk.OpGetACL, sdk.OpSetACL, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpSync, sdk.OpMulti, sdk.OpWhoAmI,
+	sdk.OpGetACL, sdk.OpSetACL, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpSync, sdk.OpMulti, sdk.OpMultiRead, sdk.OpWhoAmI,
 	sdk.OpFilteredList, sdk.OpListWithData, sdk.OpListRecursive, sdk.OpKeeperMultiRead,
 }

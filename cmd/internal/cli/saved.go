@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -33,6 +35,28 @@ func ConnectionOf(p profile.Profile) *Connection {
 	env.AddFlags(flags)
 	env.Conn.settingsErr = env.Conn.apply(p, flags)
 	return env.Conn
+}
+
+// DialProfile opens a session as another profile says. Of the command's flags and variables, only --timeout applies.
+func (e *Env) DialProfile(ctx context.Context, name string) (*client.Client, error) {
+	p, err := profile.Choose(name, "")
+	if err != nil {
+		return nil, err
+	}
+	conn := ConnectionOf(p)
+	conn.completeServers()
+	conn.Timeout = e.Conn.Timeout
+	config, err := conn.ClientConfig()
+	if err = cmp.Or(conn.refuseChroot(), err); err != nil {
+		return nil, err
+	}
+	ctx, cancel := timeout.With(ctx, conn.Timeout)
+	defer cancel()
+	session, err := conn.Dial(ctx, config)
+	if err != nil {
+		return nil, conn.AdviseLogin(err)
+	}
+	return session, nil
 }
 
 // AdviseLogin extends the error of a command whose saved profile has no valid token any more, or that has found no

@@ -12,6 +12,6 @@ func Commands(env *cli.Env) []*cobra.Command {
 		createCommand(env), getCommand(env), setCommand(env), putCommand(env), deleteCommand(env), lsCommand(env), statCommand(env),
 		getACLCommand(env), setACLCommand(env), editCommand(env), exportCommand(env), importCommand(env), withInto(env, watchCommand(env)),
 		historyCommand(env), diffCommand(env), rollbackCommand(env), deleteAllCommand(env), multiCommand(env),
-		findCommand(env), duCommand(env),
+		findCommand(env), duCommand(env), copyCommand(env), moveCommand(env),
 	), append(zkCliCommands(), syncCommand(env))...) // sync covers the whole tree, whatever its path
 }

@@ -131,28 +131,6 @@ func historyListCommand(env *cli.Env) *cobra.Command {
 	}
 }
 
-func diffCommand(env *cli.Env) *cobra.Command {
-	var from, to int32
-	return &cobra.Command{
-		Use:   "diff PATH N M",
-		Short: "Print the difference between two versions of a node's data",
-		Args:  cli.RangeArgs(3, 3),
-		PreRunE: func(_ *cobra.Command, args []string) (err error) {
-			if from, err = parseVersion(args[1]); err == nil {
-				to, err = parseVersion(args[2])
-			}
-			return err
-		},
-		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			compared, err := history.Compare(ctx, c, args[0], from, to)
-			if err != nil {
-				return err
-			}
-			return printComparison(env.Out.Stdout, args[0], compared)
-		}),
-	}
-}
-
 // parseVersion parses the number of a version of a node's data.
 func parseVersion(text string) (int32, error) {
 	n, err := strconv.ParseInt(text, 10, 32)

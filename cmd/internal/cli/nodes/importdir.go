@@ -45,41 +45,57 @@ func importDir(cmd *cobra.Command, env *cli.Env, hosts *hostWait, dir string, ex
 	for _, warning := range im.Source.ModeWarnings() {
 		env.Out.Notef("warning: %s", warning)
 	}
+	return runImport(cmd, env, hosts, im)
+}
+
+// runImport connects, runs the import of a directory or a subtree, prints the result, and waits for the hosts.
+func runImport(cmd *cobra.Command, env *cli.Env, hosts *hostWait, im *dirimport.Import) error {
+	name := cmd.Name()
 	env.Conn.RewordWarnings(im.Reason)
 	env.Conn.RequestLimit = wire.HighestFrameLimit // the server knows its own limit
 	return env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 		if err := hosts.begin(ctx, c); err != nil {
-			return fmt.Errorf("import: %w; nothing is written", err)
+			return fmt.Errorf("%s: %w; nothing is written", name, err)
 		}
 		im.Client = c
 		plan, err := im.Run(ctx)
 		if plan == nil {
-			return fmt.Errorf("import: %w; nothing is written", err)
+			return fmt.Errorf("%s: %w; nothing is written", name, err)
 		}
 		written := c.LastZxid()
-		undo := findUndo(ctx, cmd, env, c, im.Root, plan)
+		undo := ""
+		if im.Copy == nil || !im.Copy.Move {
+			undo = findUndo(ctx, cmd, env, c, im.Root, plan)
+		} else if plan.Applied > 0 {
+			undo = setUndo(cmd, env, plan, name, im.Root, im.Copy.From)
+		}
 		printErr := printImport(env.Out, plan, im.DryRun, err == nil)
 		fmt.Fprint(env.Out.Stderr, undo)
-		if !im.SkipRefused && slices.ContainsFunc(plan.Changes, isRefused) {
+		if im.Copy == nil && !im.SkipRefused && slices.ContainsFunc(plan.Changes, isRefused) {
 			fmt.Fprintln(env.Out.Stderr, cli.SkipRefusedHint)
 		}
 		if err == nil && !im.DryRun {
 			if err := hosts.finish(ctx, written); err != nil {
-				return fmt.Errorf("import: the change is written, but %w", err)
+				return fmt.Errorf("%s: the change is written, but %w", name, err)
 			}
 		}
-		return cmp.Or(explainWrite("import", plan, im.DryRun, err), printErr)
+		return cmp.Or(explainWrite(name, plan, im.DryRun, err), printErr)
 	})(cmd, nil)
 }
 
 func isRefused(c *dirimport.Change) bool { return c.Rule != "" }
 
-func readSource(ctx context.Context, dir string, exclude []string, im *dirimport.Import) (*dirimport.Source, error) {
-	if err := sdk.ValidatePath(im.Root); err != nil {
-		return nil, err
+// checkRoot refuses a path that is invalid, or has nodes of the server below it.
+func checkRoot(root string) error {
+	if root == "/" || sdk.Below(root, sdk.GroveRoot) || sdk.Below(root, sdk.ZooKeeperRoot) {
+		return fmt.Errorf("%s holds the server's own nodes; choose a path such as /config", root)
 	}
-	if im.Root == "/" || sdk.Below(im.Root, sdk.GroveRoot) || sdk.Below(im.Root, sdk.ZooKeeperRoot) {
-		return nil, fmt.Errorf("%s holds the server's own nodes; choose a path such as /config", im.Root)
+	return sdk.ValidatePath(root)
+}
+
+func readSource(ctx context.Context, dir string, exclude []string, im *dirimport.Import) (*dirimport.Source, error) {
+	if err := checkRoot(im.Root); err != nil {
+		return nil, err
 	}
 	source, err := cli.UntilInterrupt(ctx, func() (*dirimport.Source, error) { return dirimport.Read(dir, exclude...) })
 	if err == nil && im.Delete && !source.HasFiles() {
@@ -117,7 +133,7 @@ func printImport(out *cli.Output, plan *dirimport.Plan, dryRun, succeeded bool) 
 			refusals = append(refusals, c.Refusal())
 		}
 		if c.Filled {
-			out.Notef("warning: %s: a rule has added defaults, so the node differs and each import writes it again", c.File)
+			out.Notef("warning: %s: a rule has added defaults, so the node differs and each import writes it again", c.Name())
 		}
 	}
 	if left := plan.LeftOut; left.Files > 0 {
@@ -145,6 +161,9 @@ func printImport(out *cli.Output, plan *dirimport.Plan, dryRun, succeeded bool) 
 	}
 	for _, warning := range plan.Warnings {
 		out.Notef("%s", warning)
+	}
+	for _, notice := range plan.Notices {
+		out.Notef("warning: %s", notice)
 	}
 	if succeeded {
 		lines = append(lines, summary)

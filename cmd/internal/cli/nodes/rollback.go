@@ -32,12 +32,15 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 			"created again. 'grove history PATH' lists the versions.\n\n" +
 			"With --recursive, return the whole subtree to its state at a zxid or a time, in one transaction. The command restores\n" +
 			"changed and deleted nodes, and deletes added nodes. It refuses if the history lacks the earlier state of any node.\n\n" +
-			"If another client changes a node at the same time, the command fails and changes nothing.",
+			"If another client changes a node at the same time, the command fails and changes nothing. With --if-unchanged-since, it\n" +
+			"also fails if any node differs from its state at that zxid, and lists those nodes.",
 		Example: "  grove rollback /shop/config/db --to 3\n  grove rollback /shop/config --recursive --to 2026-01-31T12:00:00Z --dry-run",
 		Args:    cli.RangeArgs(1, 1),
 		PreRunE: func(cmd *cobra.Command, args []string) (err error) {
 			switch {
 			case !cmd.Flags().Changed("to"): // cobra reports that
+			case cmd.Flags().Changed("if-unchanged-since") && (!recursive || tree.since <= 0):
+				err = errors.New("rollback: --if-unchanged-since needs --recursive, and a zxid above 0")
 			case recursive:
 				env.Conn.RequestLimit = wire.HighestFrameLimit // the server knows its own limit
 				tree.point, err = parsePoint(args[0], to)
@@ -64,6 +67,7 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 	flags.BoolVarP(&recursive, "recursive", "r", false, "roll back the node and all nodes below it")
 	flags.BoolVar(&tree.dryRun, "dry-run", false, "with --recursive: print what would change, let the server validate it, and change nothing")
 	flags.BoolVar(&tree.split, "split", false, "with --recursive: allow several transactions if the change is too large for one")
+	flags.Int64Var(&tree.since, "if-unchanged-since", 0, "with --recursive: refuse if the subtree has changed after this `ZXID`")
 	if err := cmd.MarkFlagRequired("to"); err != nil {
 		panic(err)
 	}

@@ -24,6 +24,7 @@ import (
 // subtreeRollback runs 'grove rollback --recursive'.
 type subtreeRollback struct {
 	point         core.ChangedRequest
+	since         int64 // value of --if-unchanged-since
 	split, dryRun bool
 }
 
@@ -39,6 +40,9 @@ type rollbackJSON struct {
 
 func (s *subtreeRollback) run(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.Client) error {
 	r, err := rollback.Prepare(ctx, c, s.point)
+	if err == nil && s.since > 0 && len(r.Targets) > 0 {
+		err = s.refuseLaterChanges(ctx, env.Out, c, r)
+	}
 	if err != nil {
 		return fmt.Errorf("rollback %s: %w; nothing is written", s.point.Path, err)
 	}
@@ -48,6 +52,32 @@ func (s *subtreeRollback) run(ctx context.Context, cmd *cobra.Command, env *cli.
 	printErr := s.print(env.Out, r, plan, err == nil)
 	fmt.Fprint(env.Out.Stderr, undo)
 	return cmp.Or(explainWrite("rollback "+s.point.Path, plan, s.dryRun, err), printErr)
+}
+
+// maxAuthors limits the later changes for which a refused rollback looks up who has made them.
+const maxAuthors = 100
+
+// refuseLaterChanges lists the nodes that have changed after --if-unchanged-since, and fails if there are any.
+func (s *subtreeRollback) refuseLaterChanges(ctx context.Context, out *cli.Output, c *client.Client, r *rollback.Rollback) error {
+	later, err := r.ChangedSince(ctx, s.since)
+	if err != nil {
+		return fmt.Errorf("cannot confirm that the subtree is unchanged since zxid %d: %w", s.since, err)
+	} else if len(later) == 0 {
+		return nil
+	}
+	var lines, paths []string
+	for i, t := range later {
+		line := "later change: " + t.Path
+		if i < maxAuthors {
+			if changes, _ := history.Changes(ctx, c, t.Path); len(changes) > 0 { // the path alone is enough
+				last := changes[len(changes)-1]
+				line += fmt.Sprintf(", %v at %s by %s", last.Kind, cli.FormatTime(last.Time), cmp.Or(strings.Join(last.Who, " "), "-"))
+			}
+		}
+		lines, paths = append(lines, line), append(paths, t.Path)
+	}
+	return cmp.Or(out.PrintList(lines, map[string]any{"later": paths}), fmt.Errorf("the subtree has changed since zxid %d; "+
+		"undo the later changes first, or leave out --if-unchanged-since to revert them too", s.since))
 }
 
 // print lists the changes that are applied, or those of a dry run. It prints no data, because any node may hold a secret.
@@ -93,11 +123,12 @@ func (s *subtreeRollback) print(out *cli.Output, r *rollback.Rollback, plan *dir
 }
 
 // findUndo sets plan.Undo to the command that undoes the applied changes, if the history has all that the command needs. It
-// returns the line for standard error, or "" where the history is off.
+// returns the line for standard error, or "" where the history is off. The client's last request must be the change.
 func findUndo(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.Client, root string, plan *dirimport.Plan) string {
 	if plan.Applied == 0 {
 		return ""
 	}
+	written := c.LastZxid()
 	defer timeout.Pause(ctx)()
 	err := timeout.Step(ctx, func(ctx context.Context) error { // spares the server the search where the history is off
 		_, err := history.Changes(ctx, c, plan.Changes[0].Path)
@@ -109,15 +140,37 @@ func findUndo(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.C
 	split := false
 	r, err := rollback.Prepare(ctx, c, core.ChangedRequest{Path: root, After: plan.Before})
 	if err == nil {
+		err = refuseOthersChanges(plan, r)
+	}
+	if err == nil {
 		split, err = r.NeedsSplit(ctx)
 	}
 	if err != nil {
 		return fmt.Sprintf("note: no command to undo this change: %s\n", cli.EscapeLine(env.Out.Stderr, err.Error()))
 	}
-	words := slices.Concat([]string{"grove"}, typedConnectionFlags(cmd, env), []string{"rollback", root, "--recursive", "--to", formatZxid(r.To)})
+	// The first zxid is decimal, because scripts take all from 0x on for the value of --to.
+	words := []string{"rollback", root, "--recursive", "--if-unchanged-since", fmt.Sprint(written), "--to", formatZxid(r.To)}
 	if split {
 		words = append(words, "--split")
 	}
+	return setUndo(cmd, env, plan, words...)
+}
+
+// refuseOthersChanges fails if the rollback of a plan would also revert the write of another client.
+func refuseOthersChanges(plan *dirimport.Plan, r *rollback.Rollback) error {
+	own := make(map[string]bool)
+	for _, c := range plan.Changes[:plan.Applied] {
+		own[c.Path] = true
+	}
+	if i := slices.IndexFunc(r.Targets, func(t dirimport.Target) bool { return !own[t.Path] }); i >= 0 {
+		return fmt.Errorf("a rollback to %s would also revert another client's change of %s", formatZxid(r.To), r.Targets[i].Path)
+	}
+	return nil
+}
+
+// setUndo sets plan.Undo to a command for the same cluster and login, and returns the line for standard error.
+func setUndo(cmd *cobra.Command, env *cli.Env, plan *dirimport.Plan, arguments ...string) string {
+	words := slices.Concat([]string{"grove"}, typedConnectionFlags(cmd, env), arguments)
 	for i, word := range words {
 		if !plainShellWord.MatchString(word) {
 			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"

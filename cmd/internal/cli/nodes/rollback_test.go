@@ -61,10 +61,11 @@ func TestRollbackUndoesAnImportAndItself(t *testing.T) {
 		c.nodes("/c/changed", "good", "/c/empty", "", "/c/gone", "null", "/c/gone/deep/file", "g", "/c/new", "absent",
 			"/c/file", "f", "/c/file/y", "absent", "/c/dir", "null", "/c/dir/x", "x")
 		c.run(second, 0, "0 created, 0 changed, 0 deleted")
-		c.run(again, 0, "to undo: grove rollback /c --recursive --to 0x")
+		c.run(again, 0, "to undo: grove rollback /c --recursive --if-unchanged-since ")
 		c.nodes(bad...)
 
-		again = c.undoOf(first) // that import has created the root
+		c.run(first, 1, "the subtree has changed since")
+		again = c.undoOf("rollback /c --recursive --to " + first[strings.Index(first, "0x"):]) // that import has created the root
 		c.nodes("/c", "absent")
 		c.run(again, 0, "rolled back")
 		c.nodes(bad...)

@@ -20,13 +20,14 @@ type Change struct {
 	Do   string `json:"do"`
 	Path string `json:"path"`
 	File string `json:"file,omitempty"`
+	From string `json:"from,omitempty"` // the original of a copied node
 	Diff string `json:"diff,omitempty"` // only in a dry run
 
 	Rule   string `json:"refusedBy,omitempty"`
 	Reason string `json:"reason,omitempty"`
 	Filled bool   `json:"filled,omitempty"` // a rule has added defaults to the data
 
-	fixed []sdk.Op // the operations of a rewrite; nil in an import
+	fixed []sdk.Op // the operations of a rewrite or a copy; nil in the import of a directory
 
 	node   *pair
 	data   []byte

@@ -2,5 +2,7 @@
 // with the nodes and writes the differences. A directory becomes a node with null data, and an empty file a node with empty
 // data.
 //
+// With a [Copy], the source is a subtree instead of a directory.
+//
 // The package prints nothing. The goroutines that read nodes end before Run returns.
 package dirimport

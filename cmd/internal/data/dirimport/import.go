@@ -29,7 +29,10 @@ const (
 type Import struct {
 	Client *client.Client
 	Source *Source
+	Copy   *Copy // if set, Run reads the Source from there
 	Root   string
+
+	Progress subtree.Progress
 
 	Delete bool // delete the nodes that have no file
 	Split  bool // use several transactions if one is not enough
@@ -48,18 +51,27 @@ type Import struct {
 // error, unless the comparison has failed. Each request gets the full timeout.
 func (im *Import) Run(ctx context.Context) (plan *Plan, err error) {
 	defer timeout.Pause(ctx)()
-	if im.cluster, err = subtree.Open(ctx, im.Client, nil); err != nil {
+	if im.cluster, err = open(ctx, im.Client, im.Progress); err != nil {
 		return nil, err
-	}
-	if !im.cluster.TellsKinds() {
-		return nil, fmt.Errorf("the import of a directory needs a Grove cluster at feature level 3 or higher: %w", sdk.CodeUnimplemented)
 	}
 	for attempt := 1; ; attempt++ {
 		plan, err = im.attempt(ctx, im.Delete && attempt <= strictAttempts)
-		if !errors.Is(err, errConflict) || plan.Applied > 0 || attempt == maxAttempts {
+		if !errors.Is(err, errConflict) || plan != nil && plan.Applied > 0 || attempt == maxAttempts {
 			return plan, err
 		}
 	}
+}
+
+func open(ctx context.Context, c *client.Client, progress subtree.Progress) (*subtree.Cluster, error) {
+	cluster, err := subtree.Open(ctx, c, nil)
+	if err != nil {
+		return nil, err
+	}
+	if !cluster.TellsKinds() {
+		return nil, fmt.Errorf("this needs a Grove cluster at feature level 3 or higher: %w", sdk.CodeUnimplemented)
+	}
+	cluster.Progress = progress
+	return cluster, nil
 }
 
 func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
@@ -67,11 +79,21 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 		return nil, err
 	}
 	zxid := im.Client.LastZxid()
+	if im.Copy != nil {
+		if err := im.readOriginals(ctx); err != nil {
+			return nil, err
+		}
+	}
 	top, err := im.read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := newPlan(top)
+	plan, err := newPlan(top, im.Delete)
+	if err == nil && im.Copy != nil {
+		if err := im.completeCopy(ctx, plan, top, zxid); err != nil {
+			return nil, err
+		}
+	}
 	if err != nil || len(plan.Changes) == 0 {
 		return plan, err
 	}
@@ -104,7 +126,7 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 		return im.writeParts(ctx, plan)
 	}
 	split, err := im.judge(ctx, plan, whole)
-	if im.DryRun && errors.Is(err, sdk.CodeNoAuth) {
+	if im.DryRun && errors.Is(err, sdk.CodeNoAuth) && !im.moves() {
 		err = im.judgeLocally(ctx, plan, err)
 	}
 	plan.Transactions, err = 1, cmp.Or(im.refusal(), err)
@@ -143,6 +165,7 @@ func (im *Import) writeParts(ctx context.Context, plan *Plan) error {
 			return c, err
 		}
 		plan.Transactions++
+		im.Progress.Add("written", len(t.changes))
 		for _, c := range t.changes {
 			applied, isApplied[c] = append(applied, c), true
 		}

@@ -137,6 +137,9 @@ func (im *Import) judge(ctx context.Context, plan *Plan, whole transaction) (spl
 		}
 		return c, err
 	}
+	if im.moves() {
+		return false, fmt.Errorf("the move is %w; stop the clients of the subtree, and use 'grove cp -r --split' and 'grove delete -r'", err)
+	}
 	if im.Split || im.SkipRefused {
 		return true, im.judgeParts(plan, tryPart)
 	}

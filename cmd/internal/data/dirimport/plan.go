@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // Plan lists the changes of an import in their order, and says how many are applied.
@@ -27,12 +28,18 @@ type Plan struct {
 	Before int64  `json:"-"`              // the zxid of the state that the changes replace
 	Undo   string `json:"undo,omitempty"` // the command that returns to that state, if there is one
 
-	deletes []*Change // come last, so that a split import adds a renamed file before it deletes the old name
+	Notices []string `json:"warnings,omitempty"` // about the nodes of a copy
+
+	acls       map[string][]sdk.ACL // that the nodes have after a copy
+	otherKinds []string             // nodes whose kinds differ from those of their originals
+	clears     bool                 // a copy also clears the data of a node whose original is only a parent
+	moved      int                  // nodes below the root of a move, which one change deletes
+	deletes    []*Change            // come last, so that a split import adds a renamed file before it deletes the old name
 }
 
 // newPlan compares the source with the nodes.
-func newPlan(top *pair) (*Plan, error) {
-	p := &Plan{Changes: []*Change{}}
+func newPlan(top *pair, clears bool) (*Plan, error) {
+	p := &Plan{Changes: []*Change{}, clears: clears, acls: make(map[string][]sdk.ACL)}
 	if err := p.compare(top, nil, true); err != nil {
 		return nil, err
 	}
@@ -50,6 +57,17 @@ func (p *Plan) compare(n *pair, parent *Change, isTop bool) error {
 		created = p.add(create, n, parent)
 	case n.live.IsTransient():
 		return fmt.Errorf("%s: the node %s is ephemeral, and would disappear with its session or lease", n.source.file, n.path)
+	case n.source.original != nil:
+		p.acls[n.path] = n.live.ACL
+		if differInKind(n.live, n.source.original) {
+			p.otherKinds = append(p.otherKinds, n.path)
+		}
+		isParent := n.source.data == nil && len(n.source.children) > 0
+		if isParent && !p.clears || subtree.SameData(n.live.Data, n.source.data) {
+			p.Unchanged++
+		} else {
+			p.add(set, n, nil)
+		}
 	case !n.source.isDir():
 		return p.compareFile(n)
 	case isTop || n.live.Data == nil || n.live.Stat.NumChildren > 0: // the node is a directory already
@@ -124,5 +142,5 @@ func (p *Plan) Summary() string {
 		count[c.Do]++
 	}
 	return fmt.Sprintf("%d created, %d changed, %d deleted, %d unchanged",
-		count[create], count[set]+count[replace], count[remove], p.Unchanged)
+		count[create], count[set]+count[replace], count[remove]+p.moved, p.Unchanged)
 }

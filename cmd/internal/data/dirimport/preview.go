@@ -2,13 +2,17 @@ package dirimport
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/rogpeppe/go-internal/diff"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 )
 
 // Beyond these limits, a dry run shows sizes instead of a diff.
@@ -50,7 +54,7 @@ func (p *Plan) addDiffs() {
 			continue
 		case input <= min(maxInput, inputRoom) && growth <= min(maxDiff, room):
 			inputRoom -= input
-			_, lines, _ := strings.Cut(string(diff.Diff(from, old, c.File, c.data)), "\n")
+			_, lines, _ := strings.Cut(string(diff.Diff(from, old, cmp.Or(c.File, c.From), c.data)), "\n")
 			if len(lines) <= min(maxDiff, room) {
 				c.Diff, room = strings.Clone(lines), room-len(lines)
 				continue
@@ -58,6 +62,65 @@ func (p *Plan) addDiffs() {
 		}
 		c.Diff = "diff left out" + sizes
 		p.LeftOut = Sizes{p.LeftOut.Files + 1, p.LeftOut.Before + len(old), p.LeftOut.After + len(c.data)}
+	}
+}
+
+// Difference describes two nodes that differ, or a node without a counterpart.
+type Difference struct {
+	First  string `json:"first,omitempty"`
+	Second string `json:"second,omitempty"`
+	Diff   string `json:"diff,omitempty"`
+}
+
+// Compare lists the differences between two subtrees, and counts the ephemeral nodes, which it leaves out.
+func Compare(first, second *subtree.Snapshot) (list []Difference, ephemerals int) {
+	pairs := make(map[string][2]*subtree.Live) // by the path in first
+	for side, s := range []*subtree.Snapshot{first, second} {
+		for i, n := range s.Nodes {
+			if path := subtree.Rebase(s.Paths[i], s.Root, first.Root); n != nil && n.IsTransient() {
+				ephemerals++
+			} else if both := pairs[path]; n != nil {
+				both[side] = n
+				pairs[path] = both
+			}
+		}
+	}
+	list = []Difference{}
+	for _, path := range slices.SortedFunc(maps.Keys(pairs), subtree.ComparePaths) {
+		a, b := pairs[path][0], pairs[path][1]
+		d := Difference{First: path, Second: subtree.Rebase(path, first.Root, second.Root)}
+		if a == nil {
+			d.First = ""
+		} else if b == nil {
+			d.Second = ""
+		} else {
+			d.describe(a, b)
+		}
+		if a == nil || b == nil || d.Diff != "" {
+			list = append(list, d)
+		}
+	}
+	return list, ephemerals
+}
+
+// differInKind ignores which of two parents is a container, because in etcd that depends on the order of the writes.
+func differInKind(a, b *subtree.Live) bool {
+	return a.TTL != b.TTL || a.Container != b.Container && min(a.Stat.NumChildren, b.Stat.NumChildren) == 0
+}
+
+func (d *Difference) describe(a, b *subtree.Live) {
+	if differInKind(a, b) {
+		d.Diff += fmt.Sprintf("kinds: %s, and %s\n", subtree.KindName(a.Attributes), subtree.KindName(b.Attributes))
+	}
+	switch {
+	case subtree.SameData(a.Data, b.Data):
+	case bytes.Equal(a.Data, b.Data):
+		d.Diff += "one node has null data, and the other empty data\n"
+	case !isText(a.Data) || !isText(b.Data) || len(a.Data)+len(b.Data) > maxInput:
+		d.Diff += fmt.Sprintf("binary or large data: %d and %d bytes\n", len(a.Data), len(b.Data))
+	default:
+		_, lines, _ := strings.Cut(string(diff.Diff(d.First, a.Data, d.Second, b.Data)), "\n")
+		d.Diff += lines
 	}
 }
 

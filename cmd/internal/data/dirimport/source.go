@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/filesync"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -34,7 +35,7 @@ type Source struct {
 	bytes   int64
 }
 
-// entry is a file or a directory.
+// entry is a file, a directory, or the original of a copied node.
 type entry struct {
 	file     string            // its path, beginning with the directory as the user has typed it
 	relative string            // its path below the source, with slashes
@@ -42,9 +43,12 @@ type entry struct {
 	data     []byte            // nil for a directory
 	children map[string]*entry // nil for a file
 	excluded []string          // names in the directory, sorted
+
+	original *subtree.Live // in a copy, whose entries have both data and children
+	ownACL   bool          // the ACL of the original differs from that of its parent
 }
 
-func (e *entry) isDir() bool { return e.children != nil }
+func (e *entry) isDir() bool { return e.children != nil && e.original == nil }
 
 // Read loads a directory. It skips .git and the state of 'grove watch', and follows the symbolic links that stay inside.
 // It does not open what the patterns in exclude match. They have the syntax of .gitignore.

@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-var errConflict = errors.New("another client has changed the subtree during the import")
+var errConflict = errors.New("another client has changed the subtree meanwhile")
 
 // transaction holds changes that the server applies together.
 type transaction struct {
@@ -91,7 +91,7 @@ func (im *Import) send(ctx context.Context, t transaction, trial bool) (*Change,
 // noteDefaults marks the changes whose nodes have not got the length of their files.
 func noteDefaults(ops []sdk.Op, owners []*Change, results []sdk.OpResult) {
 	for i, r := range results {
-		if ops[i].Data != nil {
+		if ops[i].Data != nil && r.Stat.Czxid != 0 { // the result of a plain create has no Stat
 			owners[i].Filled = int(r.Stat.DataLength) != len(ops[i].Data)
 		}
 	}

@@ -42,13 +42,13 @@ func RestoreSpaces(ctx context.Context, c Session, spaces []access.Space, nodes 
 	if len(spaces) == 0 {
 		return nil, nil
 	}
-	var admin bool
+	var caller access.Caller
 	var present []access.Space
 	err = ask(ctx, func(ctx context.Context) (err error) {
-		admin, present, err = listSpaces(ctx, c)
+		caller, present, err = listSpaces(ctx, c)
 		return err
 	})
-	if err != nil || !admin {
+	if err != nil || !caller.Admin {
 		return nil, err
 	}
 	for _, space := range spaces {

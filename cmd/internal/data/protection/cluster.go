@@ -102,14 +102,14 @@ func readNodes(ctx context.Context, c Session, s *settings) error {
 	return nil
 }
 
-// listSpaces returns whether the client is a superuser, and the spaces that it may see.
-func listSpaces(ctx context.Context, c Session) (admin bool, spaces []access.Space, err error) {
+// listSpaces returns who the client is, and the spaces that it may see.
+func listSpaces(ctx context.Context, c Session) (caller access.Caller, spaces []access.Space, err error) {
 	self, err := access.Do(ctx, c, access.Request{Do: access.Self})
 	if err != nil || self.Caller == nil || !self.Caller.Admin && len(self.Caller.Accounts) == 0 { // a refusal would be audited
-		return false, nil, err
+		return caller, nil, err
 	}
 	reply, err := access.Do(ctx, c, access.Request{Do: access.ListSpaces})
-	return self.Caller.Admin, reply.Spaces, err
+	return *self.Caller, reply.Spaces, err
 }
 
 // encrypts reports whether the server confirms that it encrypts its data. It ends a backup that was never begun, which

@@ -1,7 +1,6 @@
 package rollback
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -57,7 +56,7 @@ func (n *node) findOld(changes []history.Change) (old history.Change, found bool
 
 // isRestored reports whether the node has the data of the point.
 func (n *node) isRestored() bool {
-	return n.live != nil && (n.live.Data == nil) == (n.old.Data == nil) && bytes.Equal(n.live.Data, n.old.Data)
+	return n.live != nil && subtree.SameData(n.live.Data, n.old.Data)
 }
 
 // choose decides what happens to each node. Parents come first in nodes.

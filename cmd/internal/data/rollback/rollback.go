@@ -61,6 +61,20 @@ func Prepare(ctx context.Context, c *client.Client, point core.ChangedRequest) (
 	return r, timeout.Step(ctx, func(ctx context.Context) error { return r.guard(ctx, changed) })
 }
 
+var errNeverExisted = errors.New("the node does not exist, and did not exist at that point")
+
+// ChangedSince returns the nodes that differ from their state at a zxid, as the targets of a rollback to that zxid. The
+// guards of Write cover all that follows, because Prepare has read an earlier state than this method.
+func (r *Rollback) ChangedSince(ctx context.Context, zxid int64) ([]dirimport.Target, error) {
+	later, err := Prepare(ctx, r.client, core.ChangedRequest{Path: r.root, After: zxid})
+	if errors.Is(err, errNeverExisted) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return later.Targets, nil
+}
+
 // earlierRefusals lists the codes with which an earlier release refuses a core.ChangedRequest. Release 0.7.0 answers null.
 var earlierRefusals = []sdk.Code{sdk.CodeBadVersion, sdk.CodeBadArguments, sdk.CodeNoAuth, sdk.CodeReconfigDisabled, sdk.CodeUnimplemented}
 
@@ -95,7 +109,7 @@ func (r *Rollback) guard(ctx context.Context, changed core.ChangedReply) error {
 	case err != nil:
 		return err
 	case !exists && len(changed.Nodes) == 0:
-		return errors.New("the node does not exist, and did not exist at that point")
+		return errNeverExisted
 	case len(r.Targets) == 0:
 		return nil
 	case exists && stat.Mzxid > r.From:

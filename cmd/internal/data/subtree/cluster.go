@@ -23,6 +23,8 @@ type Session interface {
 // Cluster reads and writes the nodes of a running cluster, with the operations that its server has. Each request gets the
 // full --timeout, so the caller pauses that of the command.
 type Cluster struct {
+	Progress Progress
+
 	client Session
 	logins []client.Credential
 	kinds  bool // the server has sdk.OpGetNode
@@ -70,6 +72,7 @@ func (n *Live) IsTransient() bool {
 
 // Get reads a node. It returns nil if there is none.
 func (c *Cluster) Get(ctx context.Context, path string) (*Live, error) {
+	defer c.Progress.Add("read", 1)
 	n, err := c.get(ctx, path)
 	if errors.Is(err, sdk.CodeNoNode) {
 		return nil, nil

@@ -157,7 +157,7 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 		plan.leave("%s belongs to a session or a lease now, and stays so", p.path)
 		p.copied = &Node{Path: p.path, Above: true}
 	default:
-		if (n.Data == nil) != (live.Data == nil) || !bytes.Equal(n.Data, live.Data) {
+		if !SameData(n.Data, live.Data) {
 			p.change = set
 		}
 		if live.Stat.EphemeralOwner != 0 || live.Lease != 0 {
@@ -168,7 +168,7 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 		}
 		if tellsKinds && (c.Exact || n.TTL > 0 || n.Container) && (n.TTL != live.TTL || n.Container != live.Container) {
 			if obstacle := p.obstacleToReplace(); obstacle != "" {
-				plan.leave("%s cannot become %s, because %s", p.path, kindName(n.Attributes), obstacle)
+				plan.leave("%s cannot become %s, because %s", p.path, KindName(n.Attributes), obstacle)
 			} else {
 				p.change = replace
 			}
@@ -177,6 +177,9 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 	p.noteNeeds()
 	return nil
 }
+
+// SameData reports whether two nodes have the same data. Null data differs from empty data.
+func SameData(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
 
 // obstacleToReplace returns why the node cannot be deleted and created again, or "".
 func (p *pair) obstacleToReplace() string {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/access/acltext"
@@ -30,22 +29,18 @@ func (e HiddenACLError) Error() string {
 	return "the server hides a part of the ACL of " + string(e) + ", because you may not change it"
 }
 
-// Export reads a subtree, one node after the other. Of the root / it leaves out that node, /grove and /zookeeper.
+// Export reads a subtree, as [Cluster.Read] does.
 func (c *Cluster) Export(ctx context.Context, root string, withoutACL bool) (*Export, error) {
-	paths, err := ListTree(ctx, c.client, root, sdk.GroveRoot, sdk.ZooKeeperRoot)
+	s, err := c.Read(ctx, root, Extent{})
 	if err != nil {
 		return nil, err
 	}
-	if root == "/" {
-		paths = paths[1:]
-	}
-	live, err := Parallel(ctx, paths, c.Get)
-	if err != nil {
-		return nil, err
-	}
-	if root != "/" && live[0] == nil {
-		return nil, fmt.Errorf("get %s: %w", root, sdk.CodeNoNode)
-	}
+	return c.ExportOf(ctx, s, withoutACL)
+}
+
+// ExportOf converts a snapshot, and takes its nodes away.
+func (c *Cluster) ExportOf(ctx context.Context, s *Snapshot, withoutACL bool) (*Export, error) {
+	root, paths, live := s.Root, s.Paths, s.Nodes
 	implied := impliedSequences(paths, live)
 	open, err := c.openNodes(ctx, root, paths, live)
 	if err != nil {
@@ -104,11 +99,7 @@ func (e *Export) WriteJSON(out io.Writer) error { return writeJSONNodes(out, e.n
 func (e *Export) MovedTo(root string) ([]Node, error) {
 	nodes := make([]Node, len(e.nodes))
 	for i, n := range e.nodes {
-		if below := strings.TrimPrefix(n.Path[len(e.root):], "/"); below == "" {
-			n.Path = root
-		} else {
-			n.Path = sdk.JoinPath(root, below)
-		}
+		n.Path = Rebase(n.Path, e.root, root)
 		var err error
 		if nodes[i], err = n.decode(); err != nil {
 			return nil, fmt.Errorf("%s: %w", n.Path, err)

@@ -23,8 +23,8 @@ type Node struct {
 	Fallback []byte // if not nil, it replaces Data when a validator refuses the create
 }
 
-// createOp returns the operation that creates the node with an ACL.
-func (n *Node) createOp(acl []sdk.ACL) sdk.Op {
+// CreateOp returns the operation that creates the node with an ACL.
+func (n *Node) CreateOp(acl []sdk.ACL) sdk.Op {
 	op := sdk.Op{Kind: sdk.OpCreate, Path: n.Path, Data: n.Data, ACL: acl}
 	switch {
 	case n.TTL > 0:
@@ -35,8 +35,8 @@ func (n *Node) createOp(acl []sdk.ACL) sdk.Op {
 	return op
 }
 
-// kindName returns the kind of a node in words.
-func kindName(a sdk.Attributes) string {
+// KindName returns the kind of a node in words.
+func KindName(a sdk.Attributes) string {
 	switch {
 	case a.TTL > 0:
 		return "a node with a time to live of " + strconv.FormatInt(a.TTL, 10) + " ms"

@@ -135,7 +135,7 @@ func (p *Plan) planNode(n *pair, exact bool) (deletes []Step) {
 	case remove:
 		return []Step{step("delete", deleteOp)}
 	case create, replace:
-		createOp := n.copied.createOp(acl)
+		createOp := n.copied.CreateOp(acl)
 		if fillsLater {
 			createOp.Data = nil
 		}

@@ -23,7 +23,7 @@ func (s *Step) Explain() string {
 		_, wants := n.sequences()
 		return fmt.Sprintf("its next sequential child gets the number %d", wants)
 	case "replace":
-		return "it is deleted, and created again as " + kindName(n.copied.Attributes)
+		return "it is deleted, and created again as " + KindName(n.copied.Attributes)
 	case "acl":
 		if n.live == nil {
 			return "its ACL becomes " + maskedACL(s.ops[0].ACL)

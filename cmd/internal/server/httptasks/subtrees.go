@@ -25,7 +25,7 @@ type codedError struct {
 
 func (e codedError) Unwrap() error { return e.code }
 
-var errTooLarge = codedError{fmt.Errorf("the subtree has more than %d nodes or %d MiB; use 'grove export' and 'grove import'",
+var errTooLarge = codedError{fmt.Errorf("the subtree has more than %d nodes or %d MiB; use 'grove cp', or 'grove export' and 'grove import'",
 	maxNodes, http.MaxFile>>20), sdk.CodeTooLarge}
 
 var errChanged = codedError{errors.New("the nodes have changed since the preview, so nothing is written"), sdk.CodeBadVersion}
@@ -47,11 +47,15 @@ func explain(err error) error {
 // lister is a session that lists at most maxNodes.
 type lister struct {
 	session
+	root   string // the count starts again there, because a copy may read its source several times
 	listed atomic.Int64
 }
 
 // Children implements subtree.Session.
 func (l *lister) Children(ctx context.Context, path string) ([]string, sdk.Stat, error) {
+	if path == l.root {
+		l.listed.Store(0)
+	}
 	names, stat, err := l.session.Children(ctx, path)
 	if l.listed.Add(int64(len(names))) >= maxNodes {
 		return nil, stat, errLimit
@@ -61,15 +65,6 @@ func (l *lister) Children(ctx context.Context, path string) ([]string, sdk.Stat,
 
 func open(ctx context.Context, c http.Caller) (*subtree.Cluster, error) {
 	return subtree.Open(ctx, &lister{session: session{caller: c}}, c.Credentials())
-}
-
-func read(ctx context.Context, c http.Caller, root string, withoutACL bool) (*subtree.Export, error) {
-	cluster, err := open(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	export, err := cluster.Export(ctx, root, withoutACL)
-	return export, explain(err)
 }
 
 // file collects a text of at most http.MaxFile bytes.
@@ -88,9 +83,13 @@ func (f *file) Write(part []byte) (int, error) {
 
 // Export implements http.Subtrees.
 func (Subtrees) Export(ctx context.Context, c http.Caller, options http.ExportOptions) (*http.Exported, error) {
-	export, err := read(ctx, c, options.Path, options.WithoutACL)
+	cluster, err := open(ctx, c)
 	if err != nil {
 		return nil, err
+	}
+	export, err := cluster.Export(ctx, options.Path, options.WithoutACL)
+	if err != nil {
+		return nil, explain(err)
 	}
 	guards, err := protection.OfExport(ctx, &session{caller: c}, export)
 	if err != nil {
@@ -134,9 +133,32 @@ func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, option
 			return nil, err
 		}
 	}
-	export, err := read(ctx, c, from, false)
+	reader := &lister{session: session{caller: c}, root: from}
+	cluster, err := subtree.Open(ctx, reader, nil)
 	if err != nil {
 		return nil, err
+	}
+	source, err := cluster.ReadAtOnce(ctx, from, subtree.Extent{})
+	if err != nil {
+		return nil, explain(err)
+	}
+	var copies []protection.Copied
+	for i, n := range source.Nodes {
+		if n != nil && len(n.Data) > 0 && !n.IsTransient() { // a node that is not open keeps its ACL, so only roles matter
+			copies = append(copies, protection.Copied{From: source.Paths[i], To: subtree.Rebase(source.Paths[i], from, to)})
+		}
+	}
+	readers, err := protection.NewReaders(ctx, reader, reader, copies)
+	if err != nil {
+		return nil, explain(err)
+	}
+	warnings := append(readers.Exposed, readers.Warnings...)
+	if source.Doubt != nil {
+		warnings = append(warnings, source.Doubt.Error())
+	}
+	export, err := cluster.ExportOf(ctx, source, false)
+	if err != nil {
+		return nil, explain(err)
 	}
 	if export.Len()*len(to) > http.MaxFile {
 		return nil, errTooLarge
@@ -155,8 +177,11 @@ func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, option
 		return nil, explain(err)
 	}
 	plan, err := write(ctx, c, nodes, options, false)
-	if left := export.Ephemerals; err == nil && len(left) > 0 {
-		plan.Warnings = append(plan.Warnings, fmt.Sprintf("ephemeral nodes are left out: %d, such as %s", len(left), left[0]))
+	if left := export.Ephemerals; len(left) > 0 {
+		warnings = append(warnings, fmt.Sprintf("ephemeral nodes are left out: %d, such as %s", len(left), left[0]))
+	}
+	if err == nil {
+		plan.Warnings = append(plan.Warnings, warnings...)
 	}
 	return plan, err
 }

@@ -72,6 +72,28 @@ func TestCopy(t *testing.T) {
 	})
 }
 
+// latecomer is a caller during whose read of a subtree another client creates a node.
+type latecomer struct{ caller }
+
+func (l latecomer) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	if op.Kind == sdk.OpGetNode && op.Path == "/a/x" {
+		_, _ = l.Multi(ctx, sdk.Op{Kind: sdk.OpCreate, Path: "/a/y", ACL: sdk.OpenACL()}, // fails after the first time
+			sdk.Op{Kind: sdk.OpSetData, Path: "/a/x", Data: []byte("see y")})
+	}
+	return l.caller.Do(ctx, op)
+}
+
+func TestCopyReadsOneInstant(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := start(t)
+		c.load("- path: /a/x\n")
+		_, err := Subtrees{}.Copy(t.Context(), latecomer{c}, "/a", "/b", http.WriteOptions{})
+		if got := c.export("/b"); err != nil || !strings.Contains(got, "see y") || !strings.Contains(got, "/b/y") {
+			t.Errorf("%v:\n%s", err, got)
+		}
+	})
+}
+
 // rival is a caller before whose first write of data another client does something.
 type rival struct {
 	caller

@@ -1,0 +1,235 @@
+package dirimport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/protection"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+// Copy describes a subtree as the source of an import.
+type Copy struct {
+	Client *client.Client // of another cluster; nil for that of the import
+	From   string
+
+	Recursive       bool
+	Move            bool // the same transaction deletes the source
+	AllowNewReaders bool
+
+	snapshot *subtree.Snapshot // of the current attempt
+	leftOut  []string          // its ephemeral nodes
+}
+
+func (im *Import) moves() bool { return im.Copy != nil && im.Copy.Move }
+
+// ReadTree reads a subtree at one instant, with all writes that were acknowledged before. The caller looks at the Doubt.
+func ReadTree(ctx context.Context, c *client.Client, root string, recursive bool, progress subtree.Progress) (*subtree.Snapshot, error) {
+	defer timeout.Pause(ctx)()
+	cluster, err := open(ctx, c, progress)
+	if err == nil {
+		err = timeout.Step(ctx, func(ctx context.Context) error { return c.Sync(ctx, root) })
+	}
+	if err != nil {
+		return nil, err
+	}
+	return cluster.ReadAtOnce(ctx, root, subtree.Extent{OnlyRoot: !recursive, Limited: true})
+}
+
+// readOriginals sets the Source of a copy.
+func (im *Import) readOriginals(ctx context.Context) (err error) {
+	cp := im.Copy
+	cp.leftOut = nil
+	if cp.Move { // the transaction checks that no node has changed
+		cp.snapshot, err = im.cluster.Read(ctx, cp.From, subtree.Extent{Limited: true})
+	} else {
+		cp.snapshot, err = ReadTree(ctx, cmp.Or(cp.Client, im.Client), cp.From, cp.Recursive, im.Progress)
+	}
+	if errors.Is(err, sdk.CodeNoNode) && cp.Move {
+		return fmt.Errorf("%w; if an earlier move got no answer, look at %s", err, im.Root)
+	} else if err != nil {
+		return err
+	} else if cp.snapshot.Doubt != nil {
+		return cp.snapshot.Doubt
+	}
+	entries := make(map[string]*entry)
+	for i, n := range cp.snapshot.Nodes {
+		path := cp.snapshot.Paths[i]
+		above, name := sdk.SplitPath(path)
+		parent := entries[above]
+		switch {
+		case n == nil, i > 0 && parent == nil:
+			continue
+		case (cp.Move || i == 0) && n.IsTransient(), cp.Move && n.Lease != 0:
+			return fmt.Errorf("%s is ephemeral: it belongs to a session or a lease; stop the client that holds it", path)
+		case cp.Move && n.Revision != 0:
+			return fmt.Errorf("%s is the root of etcd's keys, whose revisions cannot move", path)
+		case !cp.Recursive && n.Stat.NumChildren > 0:
+			return fmt.Errorf("%s has children, which only --recursive copies", path)
+		case n.IsTransient():
+			cp.leftOut = append(cp.leftOut, path)
+			continue
+		case n.Lease != 0: // the copy needs the node only for its children
+			cp.leftOut, n.Data = append(cp.leftOut, path), nil
+		}
+		e := &entry{file: path, data: n.Data, children: make(map[string]*entry), original: n, ownACL: true}
+		if protection.Admits(n.ACL, sdk.OpenACL()[0]) { // otherwise a dry run does not show the data
+			e.mode = 0o644
+		}
+		entries[path] = e
+		if parent != nil {
+			parent.children[name], e.ownACL = e, !slices.Equal(n.ACL, parent.original.ACL)
+		} else {
+			e.ownACL = cp.Move || !slices.Equal(n.ACL, sdk.OpenACL())
+		}
+	}
+	im.Source = &Source{top: entries[cp.From]}
+	if top := im.Source.top; im.Delete && len(top.children) == 0 && len(top.data) == 0 {
+		return fmt.Errorf("%s is empty, and --delete refuses an empty source; 'grove delete --recursive' deletes a subtree", cp.From)
+	}
+	return nil
+}
+
+// completeCopy adds what nodes have and files lack to a plan: ACLs, kinds and counters. zxid precedes the reads.
+func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid int64) error {
+	cp := im.Copy
+	if cp.Move && top.live != nil {
+		return fmt.Errorf("%s exists, and a move replaces no node", im.Root)
+	}
+	var parents []sdk.Op
+	if top.live == nil {
+		if err := timeout.Step(ctx, func(ctx context.Context) (err error) {
+			parents, err = im.readAbove(ctx, plan)
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+	var copies []protection.Copied
+	for _, c := range plan.Changes {
+		if c.Do == remove {
+			continue
+		}
+		c.From, c.File = c.File, ""
+		if err := c.fixCopy(plan.acls); err != nil {
+			return err
+		}
+		c.fixed, parents = append(parents, c.fixed...), nil
+		if len(c.data) > 0 {
+			copies = append(copies, protection.Copied{From: c.From, To: c.Path, FromACL: c.node.source.original.ACL, ToACL: plan.acls[c.Path]})
+		}
+	}
+	readers, err := protection.NewReaders(ctx, cmp.Or(cp.Client, im.Client), im.Client, copies)
+	if err != nil {
+		return err
+	} else if len(readers.Exposed) > 0 && !cp.AllowNewReaders {
+		return fmt.Errorf("%s; --allow-new-readers accepts that", strings.Join(readers.Exposed[:min(len(readers.Exposed), 5)], "; "))
+	}
+	plan.Notices = slices.Concat(readers.Exposed, readers.Warnings)
+	plan.notice("ephemeral nodes that are left out", cp.leftOut)
+	plan.notice("nodes that keep a TTL or a kind that their originals do not have", plan.otherKinds)
+	if cp.Move {
+		return im.planDelete(ctx, plan, zxid)
+	}
+	return nil
+}
+
+func (p *Plan) notice(what string, paths []string) {
+	if len(paths) > 0 {
+		p.Notices = append(p.Notices, fmt.Sprintf("%s: %d, such as %s", what, len(paths), paths[0]))
+	}
+}
+
+// readAbove notes the ACL that a new root can inherit, and returns the operations that create its missing parents.
+func (im *Import) readAbove(ctx context.Context, plan *Plan) (ops []sdk.Op, err error) {
+	missing, err := sdk.MissingParents(ctx, im.Client, im.Root)
+	if err != nil {
+		return nil, err
+	}
+	parent, _ := sdk.SplitPath(im.Root)
+	if len(missing) > 0 {
+		ops = []sdk.Op{{Kind: sdk.OpCheckAbsent, Path: parent}, {Kind: sdk.OpPut, Path: parent}}
+	}
+	nearest, _ := sdk.SplitPath(append(missing, im.Root)[0])
+	if plan.acls[parent], _, err = im.Client.GetACL(ctx, cmp.Or(nearest, "/")); errors.Is(err, sdk.CodeNoAuth) {
+		err = nil // only an open root inherits that ACL, and it has no readers to gain
+	}
+	return ops, err
+}
+
+// fixCopy sets the operations of a create or a set, and adds the ACL of a new node to acls. Parents come first.
+func (c *Change) fixCopy(acls map[string][]sdk.ACL) error {
+	source, original := c.node.source, c.node.source.original
+	c.fixed = c.ops()
+	if len(source.children) > 0 { // rules take an empty parent for no value
+		c.fixed = slices.DeleteFunc(c.fixed, func(op sdk.Op) bool { return op.Kind == sdk.OpCheckBelow })
+	}
+	if c.Do == set { // a version repeats after a delete and a create
+		c.fixed = slices.Insert(c.fixed, 0, sdk.Op{Kind: sdk.OpCheckZxid, Path: c.Path, Zxid: c.node.live.Stat.Mzxid})
+		return nil
+	}
+	parent, _ := sdk.SplitPath(c.Path)
+	acl := acls[parent]
+	if source.ownACL {
+		acl = original.ACL
+	}
+	acls[c.Path] = acl
+	if original.TTL > 0 || original.Container || !slices.Equal(acl, acls[parent]) { // otherwise the put inherits the ACL
+		if acl == nil || subtree.HidesHashes(acl) {
+			return fmt.Errorf("%s cannot get its ACL: the server hides a part of it, because you may not change it", c.Path)
+		}
+		node := subtree.Node{Path: c.Path, Data: c.data, Attributes: original.Attributes}
+		c.fixed[slices.IndexFunc(c.fixed, func(op sdk.Op) bool { return op.Kind == sdk.OpPut })] = node.CreateOp(acl)
+	}
+	if lacks := min(original.Sequence, sdk.MaxSequence) - int64(len(source.children)); lacks > 0 { // each new child counts too
+		c.fixed = append(c.fixed, sdk.Op{Kind: sdk.OpRaiseSequence, Path: c.Path, Sequence: lacks})
+	}
+	if next := subtree.SequenceAfter(c.Path); next > 0 && c.parent == nil { // or the parent would give out this name again
+		c.fixed = append(c.fixed, sdk.Op{Kind: sdk.OpRaiseSequence, Path: cmp.Or(parent, "/"), Sequence: next})
+	}
+	return nil
+}
+
+// planDelete adds the delete of the source to a move. It comes first, so that a quota has room for the new nodes.
+func (im *Import) planDelete(ctx context.Context, plan *Plan, zxid int64) error {
+	s := im.Copy.snapshot
+	left, err := protection.LeftBehind(ctx, im.Client, s.Paths, func(path string) string { return subtree.Rebase(path, s.Root, im.Root) })
+	if err != nil {
+		return err
+	}
+	for _, name := range left {
+		plan.Notices = append(plan.Notices, name+" stays at the old path")
+	}
+	if s.Nodes[0].Stat.Mzxid > zxid {
+		return fmt.Errorf("%w, at %s", errConflict, s.Root)
+	}
+	ops := []sdk.Op{{Kind: sdk.OpCheckZxid, Path: s.Root, Zxid: s.Nodes[0].Stat.Mzxid}, {Kind: sdk.OpCheckBelow, Path: s.Root, Zxid: zxid}}
+	// A change of an ACL leaves no zxid in the node. Only Keeper's checkStat notices it, and reading the flags turns that on.
+	var flags []byte
+	_ = timeout.Step(ctx, func(ctx context.Context) (err error) { // without flags, the user gets the warning below
+		flags, _, err = im.Client.Get(ctx, wire.KeeperFlagsPath)
+		return err
+	})
+	const checkStatFlag = 0x80 >> 6
+	if len(flags) == 0 || flags[0]&checkStatFlag == 0 {
+		plan.Notices = append(plan.Notices, "this cluster cannot check that no ACL changes during the move")
+	} else {
+		for i, n := range s.Nodes {
+			if n != nil {
+				ops = append(ops, sdk.Op{Kind: sdk.OpCheckStat, Path: s.Paths[i], Version: n.Stat.Version, Stat: &n.Stat})
+			}
+		}
+	}
+	ops = append(ops, sdk.Op{Kind: sdk.OpDeleteTree, Path: s.Root})
+	plan.moved = len(plan.Changes) - 1
+	plan.Changes = slices.Insert(plan.Changes, 0, &Change{Do: remove, Path: s.Root, fixed: ops, node: &pair{path: s.Root, live: s.Nodes[0]}})
+	return nil
+}
