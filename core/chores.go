@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/leasetime"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/internal/store"
 )
 
@@ -52,11 +53,13 @@ const soonSweep = 250 * time.Millisecond
 // run does the chores until ctx ends. If a tick comes late, because the process or the machine stood still, no client could
 // be heard meanwhile, so run moves the deadlines of all sessions by that time.
 func (c *chores) run(ctx context.Context) {
+	// With sleep.ToNext, each report of sessions would come just after a tick, and the sessions would expire a tick later.
 	ticker := time.NewTicker(c.cfg.Tick)
 	defer ticker.Stop()
 	sweep := time.NewTicker(c.cfg.Sweep)
 	defer sweep.Stop()
-	soon := time.NewTicker(min(c.cfg.Sweep, soonSweep))
+	soonInterval := min(c.cfg.Sweep, soonSweep)
+	soon := time.NewTimer(sleep.ToNext(soonInterval))
 	defer soon.Stop()
 	compare := time.NewTicker(max(c.cfg.Compare, time.Millisecond))
 	defer compare.Stop()
@@ -76,6 +79,7 @@ func (c *chores) run(ctx context.Context) {
 		case <-compare.C:
 			c.comparer.compare()
 		case <-soon.C:
+			soon.Reset(sleep.ToNext(soonInterval))
 			c.leases.Decide()
 			c.sweeper.sweepSoon()
 			c.trimmer.trim()

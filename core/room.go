@@ -12,6 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/capacity"
 	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -58,7 +59,7 @@ func (w *roomWatcher) run(ctx context.Context) {
 }
 
 func everyRoomTick(ctx context.Context, do func()) {
-	tick := time.NewTicker(roomTick)
+	tick := time.NewTimer(sleep.ToNext(roomTick))
 	defer tick.Stop()
 	for {
 		do()
@@ -66,6 +67,7 @@ func everyRoomTick(ctx context.Context, do func()) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+			tick.Reset(sleep.ToNext(roomTick))
 		}
 	}
 }

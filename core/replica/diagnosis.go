@@ -73,22 +73,24 @@ func (d *diagnosis) next(now time.Time, s symptoms) verdict {
 	resetUnless(&d.hadLeader, leaderless)
 	resetUnless(&d.hopeful, follows && d.last.trouble != DiskHangs && !d.last.trouble.pauses())
 	resetUnless(&d.serving, s.accepting)
-	cannotCommit := now.Sub(d.committed) >= d.scale.Of(commitTimeout)+s.entryTime || d.lasts(CannotCommit, s.commitStalls)
+	// The timeouts are multiples of watchInterval, so a look that was a millisecond late must not delay the verdict by a look.
+	elapsed := func(since time.Time) time.Duration { return now.Sub(since).Round(watchInterval / 10) }
+	cannotCommit := elapsed(d.committed) >= d.scale.Of(commitTimeout)+s.entryTime || d.lasts(CannotCommit, s.commitStalls)
 	switch {
-	case now.Sub(d.diskWorked) >= hangTimeout+s.writeTime || d.lasts(DiskHangs, s.diskStalls):
+	case elapsed(d.diskWorked) >= hangTimeout+s.writeTime || d.lasts(DiskHangs, s.diskStalls):
 		// No other node can take over from the only voter, so it keeps its clients a little longer.
 		d.last = verdict{DiskHangs, !s.onlyVoter || cannotCommit, peer.Condition{Silent: !s.onlyVoter, DiskHangs: true}}
 	case s.pause.Why != "":
 		d.last = verdict{s.pause.Why, true, peer.Condition{Paused: s.pause.Spare}}
-	case now.Sub(d.resigned) < d.scale.Of(silenceTime) && !follows:
+	case elapsed(d.resigned) < d.scale.Of(silenceTime) && !follows:
 		d.last = verdict{d.why, true, peer.Condition{Silent: true}}
 	case cannotCommit:
 		d.last = d.resign(now, CannotCommit, s.othersCanElect)
-	case s.outOfReach && s.othersCanElect && now.Sub(d.serving) >= d.scale.Of(staleTimeout):
+	case s.outOfReach && s.othersCanElect && elapsed(d.serving) >= d.scale.Of(staleTimeout):
 		d.last = d.resign(now, NotReachable, true)
 	case d.lasts(NotReachable, leaderless): // the next leader cannot reach it either
 		d.last = verdict{trouble: NotReachable}
-	case now.Sub(d.hadLeader) >= d.scale.Of(staleTimeout) || d.lasts(NoQuorum, leaderless):
+	case elapsed(d.hadLeader) >= d.scale.Of(staleTimeout) || d.lasts(NoQuorum, leaderless):
 		d.last = verdict{trouble: NoQuorum}
 	case follows && !s.absent:
 		d.last = d.judgeFollower(now, s)

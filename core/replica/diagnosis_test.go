@@ -46,6 +46,15 @@ func TestPausedProcessBlamesNeitherDiskNorLeader(t *testing.T) {
 	}
 }
 
+// The last look before a disk stalls is a millisecond late, and the following looks are on time.
+func TestLateLookDoesNotDelayAVerdict(t *testing.T) {
+	d, now := new(diagnosis), time.Now()
+	d.restart(now.Add(time.Millisecond))
+	if v := watch(d, &now, symptoms{leader: leaderInfo{isSelf: true}, diskStalls: true}, hangTimeout); v.trouble != DiskHangs {
+		t.Errorf("after %v: %+v", hangTimeout, v)
+	}
+}
+
 func TestFollowerThatIsBehindReturnsWhenItHasCaughtUpWell(t *testing.T) {
 	d, now := new(diagnosis), time.Now()
 	d.restart(now.Add(-time.Minute))

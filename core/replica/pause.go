@@ -61,7 +61,7 @@ func (p *pauser) halted() bool { return errors.Is(p.fsm.halt.err(), ErrNoMemory)
 
 // run acts on the pause until ctx ends.
 func (p *pauser) run(ctx context.Context) {
-	for sleep.For(ctx, pauseInterval) {
+	for sleep.For(ctx, sleep.ToNext(pauseInterval)) {
 		switch pause := p.cfg.Pause(); {
 		case pause.Why == LittleMemory:
 			p.fsm.stopApplying()

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
@@ -58,7 +59,7 @@ func (r *reporter) isStale(at time.Time) bool { return time.Since(at) >= r.raft.
 
 // run sends an empty report when the machine sends none, until ctx ends.
 func (r *reporter) run(ctx context.Context) {
-	ticker := time.NewTicker(reportInterval)
+	ticker := time.NewTimer(sleep.ToNext(reportInterval))
 	defer ticker.Stop()
 	for {
 		select {
@@ -66,6 +67,7 @@ func (r *reporter) run(ctx context.Context) {
 			return
 		case <-r.wanted:
 		case <-ticker.C:
+			ticker.Reset(sleep.ToNext(reportInterval))
 			if confirmed, _ := r.times(); time.Since(confirmed) < reportInterval-watchInterval {
 				continue
 			}

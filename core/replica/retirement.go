@@ -86,7 +86,7 @@ func (r *retirement) run(ctx context.Context) {
 	r.changed.send()
 	for round := 1; !r.isRetired(); round++ {
 		r.save()
-		if !sleep.For(ctx, retirementInterval) {
+		if !sleep.For(ctx, sleep.ToNext(retirementInterval)) {
 			return
 		}
 		r.ask(ctx, r.targets(round == 1 || round%fullRoundEvery == 0), peer.QuickReply)

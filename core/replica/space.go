@@ -21,7 +21,7 @@ type space struct {
 
 // watch measures the free space until ctx ends.
 func (s *space) watch(ctx context.Context) {
-	for sleep.For(ctx, measureInterval) {
+	for sleep.For(ctx, sleep.ToNext(measureInterval)) {
 		if err := s.Measure(); err != nil {
 			s.raftlog.WarnSometimes("space", "cannot measure the free disk space", "error", err)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/system/memlimit"
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/plugins"
 )
 
@@ -20,13 +21,14 @@ func (m memoryBudget) restartLeaking(supervisor *plugins.Supervisor, withNATS bo
 			return nil
 		}
 		detector := memlimit.NewLeakDetector(m.watcher)
-		tick := time.NewTicker(leakInterval)
+		tick := time.NewTimer(sleep.ToNext(leakInterval))
 		defer tick.Stop()
 		for {
 			select {
 			case <-ctx.Done():
 				return nil
 			case <-tick.C:
+				tick.Reset(sleep.ToNext(leakInterval))
 			}
 			ages := map[int]time.Duration{}
 			for _, p := range supervisor.Status() {

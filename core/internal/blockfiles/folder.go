@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -57,7 +58,7 @@ func (f *Folder) Run(ctx context.Context, owner Owner) {
 	var scrubbing sync.WaitGroup
 	defer scrubbing.Wait()
 	scrubbing.Go(func() { f.scrubAtIntervals(ctx, owner.Blocks) })
-	ticker := time.NewTicker(Interval)
+	ticker := time.NewTimer(sleep.ToNext(Interval))
 	defer ticker.Stop()
 	for wake := f.wake; ; {
 		select {
@@ -65,6 +66,7 @@ func (f *Folder) Run(ctx context.Context, owner Owner) {
 			return
 		case <-wake:
 		case now := <-ticker.C:
+			ticker.Reset(sleep.ToNext(Interval))
 			owner.Tick(now)
 		}
 		wake = f.wake

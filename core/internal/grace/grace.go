@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 )
 
 // Max is the most that a session or a lease gets beyond its time.
@@ -96,7 +97,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	if k.LastCrowded == nil {
 		return
 	}
-	ticker := time.NewTicker(k.Tick)
+	ticker := time.NewTimer(sleep.ToNext(k.Tick))
 	defer ticker.Stop()
 	var reported time.Time
 	var followers int
@@ -105,6 +106,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
+			ticker.Reset(sleep.ToNext(k.Tick))
 		}
 		before := followers
 		followers = k.Followers()

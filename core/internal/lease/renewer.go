@@ -104,7 +104,7 @@ func (k *Renewer) Run(ctx context.Context) {
 	var closing sync.WaitGroup
 	defer closing.Wait()
 	closing.Go(func() { k.closeConnections(ctx) })
-	ticker := time.NewTicker(k.tick)
+	ticker := time.NewTimer(sleep.ToNext(k.tick))
 	defer ticker.Stop()
 	for {
 		select {
@@ -119,6 +119,7 @@ func (k *Renewer) Run(ctx context.Context) {
 				k.report(ctx, k.heard())
 			}
 		case <-ticker.C:
+			ticker.Reset(sleep.ToNext(k.tick))
 			k.report(ctx, k.heard())
 		}
 	}
@@ -185,13 +186,14 @@ func DecodeReport(report []byte) []int64 {
 // closeConnections closes, once in a tick, the connections whose leases end. It spares a client that has long got
 // nothing while the leader confirms reports: that client has given up by itself, and loses its connection at the expiry.
 func (k *Renewer) closeConnections(ctx context.Context) {
-	ticker := time.NewTicker(k.tick)
+	ticker := time.NewTimer(sleep.ToNext(k.tick))
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
+			ticker.Reset(sleep.ToNext(k.tick))
 		}
 		now := k.now()
 		cutOff := now-time.Duration(k.confirmed.Load()) > k.tick*3/2

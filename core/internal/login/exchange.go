@@ -63,7 +63,7 @@ func (e *Exchange) Run(ctx context.Context) {
 	if !e.TLS {
 		return
 	}
-	tick := time.NewTicker(fetchInterval)
+	tick := time.NewTimer(sleep.ToNext(fetchInterval))
 	defer tick.Stop()
 	var fetching sync.WaitGroup
 	defer fetching.Wait()
@@ -79,6 +79,7 @@ func (e *Exchange) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+			tick.Reset(sleep.ToNext(fetchInterval))
 		case first := <-e.Checker.hashes.news:
 			e.tell(ctx, first)
 		}

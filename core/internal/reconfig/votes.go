@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/sdk"
@@ -17,16 +18,9 @@ const voteInterval = 200 * time.Millisecond
 // GiveVotes gives a vote to each invited member that has the log, while this server leads and until ctx ends. It pauses
 // during a hold, because that change would fail if the list changed.
 func (s *Service) GiveVotes(ctx context.Context) {
-	ticker := time.NewTicker(voteInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			if s.cfg.Leadership.OwnTerm() != 0 && !s.cfg.held() {
-				s.GiveVotesOnce(ctx)
-			}
+	for sleep.For(ctx, sleep.ToNext(voteInterval)) {
+		if s.cfg.Leadership.OwnTerm() != 0 && !s.cfg.held() {
+			s.GiveVotesOnce(ctx)
 		}
 	}
 }

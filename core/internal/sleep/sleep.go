@@ -17,3 +17,11 @@ func For(ctx context.Context, d time.Duration) bool {
 	}
 	return ctx.Err() == nil
 }
+
+// ToNext returns the time until the next multiple of an interval on the clock: more than 0, and at most the interval.
+// Periodic work waits for that time, so that an idle process wakes once for all such work. A wakeup costs more CPU time
+// than most of the work.
+func ToNext(interval time.Duration) time.Duration {
+	now := time.Now()
+	return now.Truncate(interval).Add(interval).Sub(now)
+}

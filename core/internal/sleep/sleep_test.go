@@ -23,3 +23,18 @@ func TestSleepEndsWithItsContext(t *testing.T) {
 		}
 	})
 }
+
+// Loops that start at different times, and work for different times, wake at the same moments.
+func TestPeriodicWorkWakesTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const interval = 100 * time.Millisecond
+		start := time.Now()
+		for i, work := range []time.Duration{0, 1, interval / 3, interval - 1} {
+			For(t.Context(), work)
+			For(t.Context(), ToNext(interval))
+			if got, want := time.Since(start), time.Duration(i+1)*interval; got != want {
+				t.Errorf("after work of %v the loop woke at %v, want %v", work, got, want)
+			}
+		}
+	})
+}

@@ -146,7 +146,7 @@ func (p *Port) KeepHosts(dir string) {
 	p.hosts.Add(saved)
 	p.running.Go(func() {
 		for open := true; open; {
-			open = sleep.For(p.ctx, hostsInterval)
+			open = sleep.For(p.ctx, sleep.ToNext(hostsInterval))
 			known := p.hosts.Refresh(p.hostNames(func(cluster.Member) bool { return true }))
 			if len(known) == 0 || maps.EqualFunc(known, saved, slices.Equal) {
 				continue

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 )
 
 // After each commit timeout raft sends every follower a message without entries, also when it has nothing new to say. Those
@@ -14,7 +15,7 @@ import (
 // follower that catches up. So the pipeline delays only a message that repeats the last one when all entries are committed.
 // To raft that is a slow network. Heartbeats take another way.
 
-// idleDelay is the least time from a message to its repeat. That is still sent, so that raft notices a broken connection.
+// idleDelay is the longest delay from a message to its repeat. That is still sent, so that raft notices a broken connection.
 const idleDelay = 200 * time.Millisecond
 
 // logEnd tells when the log of this node grows.
@@ -68,7 +69,7 @@ func (p *pipeline) delayRepeat(req *raft.AppendEntriesRequest) (outdated bool) {
 	select {
 	case <-grown:
 		return true
-	case <-time.After(idleDelay - time.Since(p.sent)):
+	case <-time.After(min(sleep.ToNext(idleDelay), idleDelay-time.Since(p.sent))):
 	case <-leading.stopped:
 	case <-p.closed:
 	}

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"net"
 	"os"
+	"runtime"
 	"sync"
 	"time"
+
+	"github.com/grove-coordination/grove/core/internal/sleep"
 )
 
 // pollEvery is how long a read waits for Go's network poller before it looks at the socket itself. The poller reports
@@ -13,11 +16,12 @@ import (
 // heartbeat would wait behind all of them, and the leader would step down. A goroutine that a timer wakes runs next.
 const pollEvery = 50 * time.Millisecond
 
-// nextLook returns the next multiple of pollEvery on the clock. All connections look at that moment, so that an idle
-// process wakes once for all of them.
-func nextLook(now time.Time) time.Time {
-	return now.Add(now.Truncate(pollEvery).Add(pollEvery).Sub(now)) // keeps the monotonic clock, which Truncate drops
-}
+// Each socket that the poller reports has a goroutine. A process with few goroutines has no long queue there, and looks
+// half as often: the looks are a large part of what an idle member costs.
+const (
+	fewGoroutines = 1000
+	calmPollEvery = 2 * pollEvery
+)
 
 // polledConn is a connection whose reads do not depend on the poller alone.
 type polledConn struct {
@@ -52,7 +56,12 @@ func (c *polledConn) renew() bool {
 
 // arm gives the socket the earlier of the two deadlines. The caller holds mu.
 func (c *polledConn) arm() error {
-	next := nextLook(time.Now())
+	every := pollEvery
+	if runtime.NumGoroutine() < fewGoroutines {
+		every = calmPollEvery
+	}
+	wait := sleep.ToNext(every)
+	next := time.Now().Add(wait)
 	if !c.deadline.IsZero() && c.deadline.Before(next) {
 		next = c.deadline
 	}
@@ -63,7 +72,8 @@ func (c *polledConn) arm() error {
 func (c *polledConn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.deadline = t; t.IsZero() || time.Until(t) > pollEvery {
+	c.deadline = t
+	if t.IsZero() || time.Until(t) > calmPollEvery {
 		return nil // the next look comes first
 	}
 	return c.arm()

@@ -30,7 +30,7 @@ func TestReadDoesNotWaitForThePoller(t *testing.T) {
 		defer far.Close()
 		arrives := time.Now().Add(time.Second)
 		c := newPolledConn(unreported{near, arrives})
-		for _, limit := range []time.Duration{pollEvery / 5, 7 * pollEvery / 2} {
+		for _, limit := range []time.Duration{pollEvery / 5, 3 * pollEvery / 2, 7 * pollEvery / 2} {
 			start := time.Now()
 			_ = c.SetDeadline(start.Add(limit))
 			if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(start) != limit {
@@ -38,17 +38,29 @@ func TestReadDoesNotWaitForThePoller(t *testing.T) {
 			}
 		}
 		_ = c.SetDeadline(time.Time{})
-		if _, err := c.Read(make([]byte, 1)); err != nil || time.Since(arrives) > pollEvery {
+		if _, err := c.Read(make([]byte, 1)); err != nil || time.Since(arrives) > calmPollEvery {
 			t.Errorf("the read ended %v after the byte had come: %v", time.Since(arrives), err)
 		}
 	})
 }
 
-func TestConnectionsLookAtTheSameMoments(t *testing.T) {
-	start := time.Unix(1e9, 0)
-	for after, want := range map[time.Duration]time.Duration{0: pollEvery, 1: pollEvery, pollEvery - 1: pollEvery, pollEvery: 2 * pollEvery} {
-		if got := nextLook(start.Add(after)).Sub(start); got != want {
-			t.Errorf("after %v the next look is at %v, want %v", after, got, want)
+// A connection looks seldom while the process has few goroutines, and often when a crowd of clients has come. The byte
+// arrives right after a look, at a multiple of both intervals.
+func TestConnectionsLookMoreOftenInACrowd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		defer far.Close()
+		read := func(when string, want time.Duration) {
+			arrives := time.Now().Truncate(time.Second).Add(time.Second)
+			_, err := newPolledConn(unreported{near, arrives.Add(1)}).Read(make([]byte, 1))
+			if got := time.Since(arrives); err != nil || got != want {
+				t.Errorf("%s: the read ended %v after the byte had come, want %v: %v", when, got, want, err)
+			}
 		}
-	}
+		read("alone", calmPollEvery)
+		for range fewGoroutines {
+			go func() { <-t.Context().Done() }()
+		}
+		read("in a crowd", pollEvery)
+	})
 }

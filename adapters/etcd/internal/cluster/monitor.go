@@ -11,6 +11,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -61,12 +62,13 @@ func ID(name string) uint64 {
 
 // Run polls the server until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
-	tick := time.NewTicker(pollInterval)
+	tick := time.NewTimer(sleep.ToNext(pollInterval))
 	defer tick.Stop()
 	for {
 		m.Stalls.note()
 		select {
 		case <-tick.C:
+			tick.Reset(sleep.ToNext(pollInterval))
 		case <-ctx.Done():
 			return
 		}

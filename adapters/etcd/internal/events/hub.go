@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -60,7 +61,7 @@ func NewHub(root sdk.KeyRoot, source Source) *Hub {
 // Run serves the subscribers until ctx ends or the source fails. It may be called once.
 func (h *Hub) Run(ctx context.Context) error {
 	defer close(h.stopped)
-	rest := time.NewTicker(restTime)
+	rest := time.NewTimer(sleep.ToNext(restTime))
 	defer rest.Stop()
 	for {
 		status, err := h.source.Status(ctx)
@@ -78,6 +79,7 @@ func (h *Hub) Run(ctx context.Context) error {
 		select {
 		case <-h.wanted:
 		case <-rest.C:
+			rest.Reset(sleep.ToNext(restTime))
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 )
@@ -47,7 +48,7 @@ func (m *Member) Rest(ctx context.Context, c *Cluster, client <-chan struct{}) e
 		defer func() { <-used }()
 	}
 	defer cancel()
-	tick := time.NewTicker(checkInterval)
+	tick := time.NewTimer(sleep.ToNext(checkInterval))
 	defer tick.Stop()
 	for {
 		select {
@@ -60,6 +61,7 @@ func (m *Member) Rest(ctx context.Context, c *Cluster, client <-chan struct{}) e
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-tick.C:
+			tick.Reset(sleep.ToNext(checkInterval))
 			if _, others, err := m.members(ctx); err == nil && !slices.Equal(others, routed) {
 				return restart{errNewMembers}
 			}

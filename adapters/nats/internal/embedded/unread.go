@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 )
 
 // The messages that all clients together have not read may take half of the process's memory limit, within these bounds.
@@ -61,13 +63,14 @@ func (s *Server) sentBytes() int64 {
 // limitUnread calls dropUnread again and again until ctx ends.
 func (s *Server) limitUnread(ctx context.Context) {
 	limit := int(min(max(debug.SetMemoryLimit(-1)/2, minUnread), maxUnread)) // -1 only reads it
-	tick := time.NewTicker(unreadInterval)
+	tick := time.NewTimer(sleep.ToNext(unreadInterval))
 	defer tick.Stop()
 	var backlogs map[uint64]backlog
 	var looks unreadLooks
 	for {
 		select {
 		case <-tick.C:
+			tick.Reset(sleep.ToNext(unreadInterval))
 			if len(backlogs) > 0 || s.NATS.NumClients() < manyConnections || looks.isDue(s.sentBytes()) {
 				backlogs = s.dropUnread(limit, backlogs, time.Now())
 			}

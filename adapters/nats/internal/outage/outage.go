@@ -63,6 +63,6 @@ func probe(ctx context.Context, host sdk.Host, answers chan<- int) {
 		case answers <- len(status.Members):
 		case <-ctx.Done():
 		}
-		sleep.For(ctx, probeInterval)
+		sleep.For(ctx, sleep.ToNext(probeInterval))
 	}
 }

@@ -40,7 +40,7 @@ type server struct {
 // Serve carries out the requests in a data folder until ctx ends.
 func Serve(ctx context.Context, dir string, cluster Cluster, log *slog.Logger) {
 	s := &server{dir: dir, cluster: cluster, log: log}
-	for s.look(ctx); sleep.For(ctx, requestInterval); {
+	for s.look(ctx); sleep.For(ctx, sleep.ToNext(requestInterval)); {
 		s.look(ctx)
 	}
 }
@@ -92,7 +92,7 @@ func (s *server) carryOut(ctx context.Context, r *request) answer {
 			return answer{Warning: reply.Warning}
 		case reply.Code == sdk.CodeNodeExists && change.Do == access.AddAccount:
 			change.Do = access.ChangeAccount
-		case reply.Code != sdk.CodeConnectionLoss || !sleep.For(ctx, requestInterval):
+		case reply.Code != sdk.CodeConnectionLoss || !sleep.For(ctx, sleep.ToNext(requestInterval)):
 			return answer{Error: err.Error()}
 		}
 	}

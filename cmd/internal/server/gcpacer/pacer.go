@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 // The intervals at which the pacer looks at the heap.
@@ -65,7 +67,7 @@ func (p *Pacer) Loaded(snapshotting func() bool) { p.snapshotting.Store(&snapsho
 func (p *Pacer) SnapshotDone() { p.releaser.snapshotDone.Store(true) }
 
 func (p *Pacer) run(ctx context.Context, tune bool) {
-	pace := time.NewTicker(paceInterval)
+	pace := time.NewTimer(sleep.ToNext(paceInterval))
 	defer pace.Stop()
 	loading := time.NewTicker(loadingInterval)
 	defer loading.Stop()
@@ -80,6 +82,7 @@ func (p *Pacer) run(ctx context.Context, tune bool) {
 				loading.Stop()
 			}
 		case <-pace.C:
+			pace.Reset(sleep.ToNext(paceInterval))
 			p.limiter.CheckHeap()
 			if tune {
 				p.setPercent()
@@ -90,7 +93,8 @@ func (p *Pacer) run(ctx context.Context, tune bool) {
 				snapshotting := p.snapshotting.Load()
 				p.releaser.tick(snapshotting != nil && (*snapshotting)())
 			}
-			measure = time.After(measureInterval) // not a ticker: the releaser needs a whole second after a slow release
+			// Not a ticker: the releaser needs about a whole second after a slow release.
+			measure = time.After(measureInterval - paceInterval + sleep.ToNext(paceInterval))
 		}
 	}
 }
