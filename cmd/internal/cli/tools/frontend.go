@@ -50,7 +50,8 @@ func frontendNATSCommand() *cobra.Command {
 				gcpacer.Limit(memory)
 			}
 			gcpacer.MakeRoom()
-			// The goroutine ends with the process.
+			// The goroutines end with the process.
+			go gcpacer.Release(context.Background())
 			go profiling.ServeNATS(context.Background(), os.Getenv(profiling.Variable))
 			plugin.Serve(natsport.New(slog.Default)) // does not return
 		},

@@ -1,6 +1,7 @@
 package gcpacer
 
 import (
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -34,7 +35,7 @@ func TestRelease(t *testing.T) {
 		if second.snapshot {
 			s.snapshotDone.Store(true)
 		}
-		if got := s.due(second.mebibytes<<20, false); got != second.due {
+		if got := s.due(second.mebibytes<<20, 1<<30, false); got != second.due {
 			t.Errorf("second %d: due is %t", i, got)
 		}
 	}
@@ -43,11 +44,35 @@ func TestRelease(t *testing.T) {
 // A burst ends while a snapshot is being written. The server returns the memory when the snapshot has ended too.
 func TestReleaseWaitsForASnapshot(t *testing.T) {
 	var s releaser
-	if s.due(200<<20, true) || s.due(0, true) {
+	if s.due(200<<20, 1<<30, true) || s.due(0, 1<<30, true) {
 		t.Error("memory is due beside the snapshot")
 	}
-	if !s.due(0, false) {
+	if !s.due(0, 1<<30, false) {
 		t.Error("memory is not due after the snapshot")
+	}
+}
+
+// An idle process returns the garbage of its start, and later its own. A light load or a large heap prevents that.
+func TestReleaseOfAnIdleProcess(t *testing.T) {
+	for _, test := range []struct {
+		name            string
+		perSecond, live uint64
+		want            []int // the seconds with a release
+	}{
+		{"idle", 32 << 10, 8 << 20, []int{3, 99, 195}},
+		{"light load", 1 << 20, 8 << 20, nil},
+		{"large heap", 32 << 10, 1 << 30, nil},
+	} {
+		var r releaser
+		var got []int
+		for second, allocated := 0, uint64(10<<20); second < 200; second, allocated = second+1, test.perSecond {
+			if r.due(allocated, test.live, false) {
+				got = append(got, second)
+			}
+		}
+		if !slices.Equal(got, test.want) {
+			t.Errorf("%s: released in the seconds %v, want %v", test.name, got, test.want)
+		}
 	}
 }
 
