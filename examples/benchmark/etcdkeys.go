@@ -12,7 +12,7 @@ import (
 func keyTasks(n int) []task {
 	keys := func(from, to int) task {
 		return memoryAfter(thousands(to)+" keys", func(ctx context.Context, c *clientv3.Client) error {
-			if err := putKeys(ctx, c, from, to, n); err != nil {
+			if err := putKeys(ctx, c, from, to, n, string(value)); err != nil {
 				return err
 			}
 			return compact(ctx, c)
@@ -20,7 +20,7 @@ func keyTasks(n int) []task {
 	}
 	history := func(from, to int) task {
 		return memoryAfter("and "+thousands(to)+" earlier values", func(ctx context.Context, c *clientv3.Client) error {
-			return putKeys(ctx, c, from, to, n)
+			return putKeys(ctx, c, from, to, n, string(value))
 		})
 	}
 	return []task{
@@ -43,13 +43,13 @@ func memoryAfter(name string, work func(context.Context, *clientv3.Client) error
 func manyKey(i int) string { return fmt.Sprintf("/keys/%04d/key-%03d", i/1000, i%1000) }
 
 // putKeys writes the keys from one number up to another, modulo n.
-func putKeys(ctx context.Context, c *clientv3.Client, from, to, n int) error {
+func putKeys(ctx context.Context, c *clientv3.Client, from, to, n int, value string) error {
 	const writers, perTransaction = 4, 100
 	return together(writers, func(writer int) error {
 		for first := from + writer*perTransaction; first < to; first += writers * perTransaction {
 			var puts []clientv3.Op
 			for i := first; i < min(first+perTransaction, to); i++ {
-				puts = append(puts, clientv3.OpPut(manyKey(i%n), string(value)))
+				puts = append(puts, clientv3.OpPut(manyKey(i%n), value))
 			}
 			if _, err := c.Txn(ctx).Then(puts...).Commit(); err != nil {
 				return err

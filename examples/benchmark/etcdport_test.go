@@ -51,3 +51,27 @@ func TestEtcdPartsStartOnlyTheirServers(t *testing.T) {
 		}
 	}
 }
+
+func TestIdleTable(t *testing.T) {
+	tasks := choose(idleTasks(whole), idlePart, []string{idlePart})
+	cpu, filled := newOutcome(tasks[0]), newOutcome(tasks[2])
+	cpu.add(withEtcd, map[string]float64{idleTime: 1500})
+	cpu.add("etcd", map[string]float64{idleTime: 1000})
+	filled.add(withEtcd, map[string]float64{bytes: 150})
+	filled.add("etcd", map[string]float64{bytes: 75})
+	var got strings.Builder
+	if err := printTables(&got, []*outcome{cpu, filled}); err != nil {
+		t.Fatal(err)
+	}
+	const want = `
+### Idle members
+
+| three members together | Grove | etcd | Grove/etcd |
+|---|---|---|---|
+| CPU time in a minute, ms | 1,500 | 1,000 | 1.5 |
+| memory with 10,000 keys, MB | 150 | 75 | 2.0 |
+`
+	if got.String() != want {
+		t.Errorf("printed %s\nwant %s", got.String(), want)
+	}
+}

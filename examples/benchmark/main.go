@@ -44,7 +44,7 @@ const rivalsCommand = "rivals"
 // The names that --parts accepts. The parts "writes", "nats", "fairness", "events", "rules", "plugin", "etcd" and "death" are
 // rows of the default parts.
 const (
-	defaultParts = sustainedPart + ",one,three,locks,full"
+	defaultParts = sustainedPart + ",one,three,locks,full," + idlePart
 	allParts     = defaultParts + ",writes,nats,fairness,events,rules,plugin,etcd,death,keys," + realPart
 )
 
@@ -67,6 +67,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		"what to do: one server, three, locks on three, and one that is full; or only the writes, fairness, events, rules, plugin or etcd "+
 			"of one and three; nats compares Grove without and with a subscriber or consumer; keys fills one server by etcd's client; "+
 			"sustained writes for a minute to one server and to three; death counts what clients lose when the leader is killed; "+
+			"idle measures the CPU time and the memory of three members without clients; "+
 			"real, which needs root and runs alone, has TLS, logins, distant members and slow disks")
 	roundTrip := flags.Duration("round-trip", time.Millisecond, "between the members of the part real")
 	sync := flags.Duration("sync", 2*time.Millisecond, "what a disk of the part real adds to each sync")
@@ -157,6 +158,7 @@ func (b *bench) run(ctx context.Context, parts []string, out io.Writer) (err err
 			return b.filled(ctx, choose([]task{fill(b.sizes.nodes), find, du, restart(b.sizes.nodes)}, "full", parts))
 		},
 		func() ([]*outcome, error) { return b.filled(ctx, choose(keyTasks(b.sizes.nodes), "keys", parts)) },
+		func() ([]*outcome, error) { return b.phase(ctx, 3, choose(idleTasks(b.sizes), idlePart, parts)) },
 	} {
 		if err == nil {
 			var of []*outcome

@@ -14,6 +14,7 @@ type sizes struct {
 	sustained time.Duration // of the load that is long enough to overrun the change log
 	headline  time.Duration // of the loads of the part "sustained"
 	warmUp    time.Duration // of ZooKeeper
+	idle      time.Duration // of a rest in the part "idle"
 	nodes     int           // that a server is filled with
 	sessions  int           // that connect
 	watchers  int
@@ -22,9 +23,9 @@ type sizes struct {
 
 var (
 	whole = sizes{rounds: 3, duration: 1500 * time.Millisecond, sustained: 15 * time.Second, warmUp: 15 * time.Second,
-		nodes: 1_000_000, sessions: 10_000, watchers: 10_000, crowd: 5_000, headline: time.Minute}
+		nodes: 1_000_000, sessions: 10_000, watchers: 10_000, crowd: 5_000, headline: time.Minute, idle: 20 * time.Second}
 	quick = sizes{rounds: 1, duration: time.Second, sustained: 2 * time.Second, warmUp: 5 * time.Second,
-		nodes: 50_000, sessions: 1_000, watchers: 1_000, crowd: 500, headline: 5 * time.Second}
+		nodes: 50_000, sessions: 1_000, watchers: 1_000, crowd: 500, headline: 5 * time.Second, idle: 5 * time.Second}
 )
 
 // task is one load. It runs on every system, round by round, and each round returns a number for each metric.

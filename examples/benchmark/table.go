@@ -33,6 +33,7 @@ var (
 	pluginCost   = table{heading: "A frontend as a plugin", main: rate}
 	etcdRates    = table{"etcd's clients", "per second (p99, ms)", rate, p99}
 	etcdMemory   = table{heading: "Keys of etcd's clients", unit: "memory, MB", main: bytes}
+	idleCost     = table{heading: "Idle members", unit: "three members together", main: bytes}
 	deathLosses  = table{heading: "A leader's death", main: failedAtSurvivors}
 
 	sustainedWrites = table{heading: "Sustained writes", main: rate}
@@ -166,7 +167,7 @@ func printTables(w io.Writer, outcomes []*outcome) error {
 		}
 	}
 	text.WriteString(searchTable(outcomes) + fairnessTable(outcomes) + eventsTable(outcomes) + rulesTable(outcomes) + pluginTable(outcomes))
-	text.WriteString(etcdTable(outcomes, etcdRates) + etcdTable(outcomes, etcdMemory) + deathTable(outcomes))
+	text.WriteString(etcdTable(outcomes, etcdRates) + etcdTable(outcomes, etcdMemory) + etcdTable(outcomes, idleCost) + deathTable(outcomes))
 	_, err := io.WriteString(w, text.String()+failures(outcomes))
 	return err
 }

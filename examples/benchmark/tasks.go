@@ -67,14 +67,11 @@ func fill(nodes int) task {
 
 // memoryAtRest returns the megabytes of the first server, when that has finished its work and rested for a moment.
 func (c *cluster) memoryAtRest(ctx context.Context) (float64, error) {
-	const rest = 5 * time.Second
 	if err := c.settled(ctx); err != nil {
 		return 0, err
 	}
-	select {
-	case <-time.After(rest):
-	case <-ctx.Done():
-		return 0, ctx.Err()
+	if err := rest(ctx, 5*time.Second); err != nil {
+		return 0, err
 	}
 	resident, err := c.servers[0].resident()
 	return resident / 1e6, err
