@@ -123,6 +123,12 @@ func TestCopyGivesNoNewReadersInSilence(t *testing.T) {
 		c.nodes("/public/key", "hunter2")
 		c.run("cp /public/key /private/back"+ann, 0, "1 created")
 		c.nodes("/private/back", "absent")
+
+		c.create("/keys", "", sdk.ModePersistent)
+		_, err := c.other.Do(c.Context(), sdk.Op{Kind: sdk.OpCountRevisions, Path: "/keys"})
+		c.check(err)
+		c.run("mv /private /keys/p"+ann, 1, "etcd's clients")
+		c.run("cp /public/key /keys/p", 0, "1 created")
 	})
 }
 

@@ -1,6 +1,7 @@
 package protection
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// Copied describes a node whose data gets to another path. Without ACLs, only spaces and roles are compared.
+// Copied describes a node whose data gets to another path. ToACL is nil if the copy keeps the ACL.
 type Copied struct {
 	From, To       string
 	FromACL, ToACL []sdk.ACL
@@ -32,7 +33,9 @@ func NewReaders(ctx context.Context, from, to Session, copies []Copied) (r Reade
 		after, err = readRights(ctx, to)
 		r.Warnings = append(r.Warnings, "the data gets to another cluster, whose own accounts and roles decide who can read it")
 	}
-	if err != nil {
+	fromKeys, fromErr := isKey(ctx, from, copies[0].From)
+	toKeys, toErr := isKey(ctx, to, copies[0].To)
+	if err := cmp.Or(err, fromErr, toErr); err != nil {
 		return r, err
 	}
 	told := make(map[string]bool)
@@ -47,6 +50,9 @@ func NewReaders(ctx context.Context, from, to Session, copies []Copied) (r Reade
 			if entry.Perms&sdk.PermRead != 0 && !Admits(c.FromACL, entry) {
 				tell(&r.Exposed, entry.Scheme+":"+entry.Shown().ID, c)
 			}
+		}
+		if toKeys && !fromKeys && after.spaceOf(c.To).Name == "" && !Admits(c.FromACL, sdk.OpenACL()[0]) {
+			tell(&r.Exposed, "etcd's clients, which read keys regardless of ACLs", c)
 		}
 		switch space := before.spaceOf(c.From); {
 		case space.Name == "": // only the ACL has protected the original
@@ -64,6 +70,20 @@ func NewReaders(ctx context.Context, from, to Session, copies []Copied) (r Reade
 		}
 	}
 	return r, nil
+}
+
+// isKey reports whether a path is below the root of etcd's keys.
+func isKey(ctx context.Context, c Session, path string) (found bool, err error) {
+	for i := 1; i < len(path) && !found && err == nil; i++ {
+		if path[i] == '/' {
+			err = ask(ctx, func(ctx context.Context) error {
+				result, err := c.Do(ctx, sdk.Op{Kind: sdk.OpGetNode, Path: path[:i]})
+				found = err == nil && result.Attributes.Revision != 0
+				return err
+			})
+		}
+	}
+	return found, err
 }
 
 // Admits reports whether an ACL lets the identity of an entry read. It compares digest users by their names.

@@ -144,8 +144,8 @@ func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, option
 	}
 	var copies []protection.Copied
 	for i, n := range source.Nodes {
-		if n != nil && len(n.Data) > 0 && !n.IsTransient() { // a node that is not open keeps its ACL, so only roles matter
-			copies = append(copies, protection.Copied{From: source.Paths[i], To: subtree.Rebase(source.Paths[i], from, to)})
+		if n != nil && len(n.Data) > 0 && !n.IsTransient() {
+			copies = append(copies, protection.Copied{From: source.Paths[i], FromACL: n.ACL, To: subtree.Rebase(source.Paths[i], from, to)})
 		}
 	}
 	readers, err := protection.NewReaders(ctx, reader, reader, copies)
