@@ -117,7 +117,8 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 	case refusal != nil:
 		result.Reply = accounts.Failure(refusal)
 	case !request.Do.Reads():
-		warning := e.describe(ctx, dependents)
+		ofOwner := store.Get(e.store, func(s *fsm.State) string { return accounts.WarningOfOwner(s.Accounts, request) })
+		warning := strings.Trim(e.describe(ctx, dependents)+"; "+ofOwner, "; ")
 		result = e.propose(ctx, by, &accounts.Change{Request: request, FollowRoles: followRoles})
 		if warning != "" && result.Reply.Error == "" {
 			result.Reply.Warning = strings.TrimPrefix(result.Reply.Warning+"; "+warning, "; ")

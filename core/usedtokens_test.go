@@ -101,7 +101,8 @@ func TestRemovalNamesUsedTokensAndConsumers(t *testing.T) {
 		if got != fmt.Sprintf(`revoked tokens that were in use: %s of ben ("printer"); `+consumers, id, stream) {
 			t.Errorf("the removal of an account warns %q", got)
 		}
-		if got = mustAccess(t, n, access.Request{Do: access.RemoveAccount, Name: "ann"}).Warning; got != "" {
+		got = mustAccess(t, n, access.Request{Do: access.RemoveAccount, Name: "ann"}).Warning
+		if got != "no user account owns the space team now: run 'grove user grant USER team.owner' as an administrator" {
 			t.Errorf("the removal of an unused account warns %q", got)
 		}
 

@@ -52,6 +52,9 @@ func (u MemoryUse) String() string { return [...]string{"request", "work", "repl
 // ReasonTooLarge begins the reason with which the gate refuses a write for its size.
 const ReasonTooLarge = "the request is too large"
 
+// ReasonQuota begins the reason with which the quota of a subtree refuses a write, unless the space there has a quota too.
+const ReasonQuota = "quota exceeded: the subtree"
+
 // MaxIdentity is the length of the longest identity that a client can have, in bytes.
 const MaxIdentity = 4 << 10
 

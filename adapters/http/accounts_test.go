@@ -183,7 +183,7 @@ func TestRefusalsInASpace(t *testing.T) {
 		a.admin().ask("POST", "/v1/roles", `{"name":"shop.reader","grants":[{"path":"/shop","perms":"r"}]}`, nil)
 		owner, reader, outsider := a.admin().addUser("ann", "shop.owner"), a.admin().addUser("bob", "shop.reader"), a.admin().addUser("eve")
 		owner.ask("POST", "/v1/node", `{"path":"/shop/cart"}`, nil)
-		const full = "quota exceeded: the space shop uses 2 of 2 nodes and "
+		const full = "quota exceeded: the space shop would have 3 nodes, and the limit is 2; "
 		for _, test := range []struct {
 			by            *api
 			request, body string

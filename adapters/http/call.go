@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -147,7 +148,7 @@ func (c *call) refused(m *sdk.Message) error {
 	ownCheck := r.Validator == "" && (r.Code == sdk.CodeNoAuth || r.Code == sdk.CodeQuotaExceeded)
 	if ownCheck {
 		if message = answered(r.Code, r.Path).Error(); r.Reason != r.Code.Error() {
-			message += ": " + r.Reason
+			message += ": " + strings.TrimPrefix(r.Reason, r.Code.Error()+": ")
 		}
 	}
 	if m.Kind == sdk.OpMulti {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,6 +55,12 @@ func TestStrangers(t *testing.T) {
 				}
 				if what == "a TLS hello" {
 					if text, err := io.ReadAll(c.socket); err != nil || string(text) != "This port does not speak TLS.\n" {
+						t.Errorf("answered with %q, %v", text, err)
+					}
+					return
+				}
+				if what == "HTTP" {
+					if text, err := io.ReadAll(c.socket); err != nil || !strings.HasPrefix(string(text), "HTTP/1.1 400 This port speaks ZooKeeper") {
 						t.Errorf("answered with %q, %v", text, err)
 					}
 					return

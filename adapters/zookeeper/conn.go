@@ -95,7 +95,7 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 		c.confirm()
 		session.Close()
 	})
-	c.stats.SetSession(session.Info())
+	c.stats.SetSession(session)
 	var written error
 	var writer sync.WaitGroup
 	writer.Add(1)

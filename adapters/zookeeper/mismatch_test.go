@@ -5,7 +5,10 @@ import (
 	"crypto/tls"
 	"crypto/x509/pkix"
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
@@ -78,4 +81,22 @@ func TestSDKClientLogsInBySASL(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestOtherProtocolIsNamed: the log names the protocol of a client at the wrong port, and blames no size limit.
+func TestOtherProtocolIsNamed(t *testing.T) {
+	for first, want := range map[string]string{
+		"GET / HTTP/1.1\r\n\r\n": "the client speaks HTTP", "PRI * HTTP/2.0\r\n": "the port of etcd.listen", "*1\r\n$4\r\nPING\r\n": "the client began with",
+	} {
+		simtest.Run(t, func(t *testing.T) {
+			var log strings.Builder
+			address, _ := start(t, newFakeHost(), zookeeper.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+			dial(t, address).write([]byte(first))
+			time.Sleep(5 * time.Second)
+			synctest.Wait()
+			if got := log.String(); !strings.Contains(got, want) || strings.Contains(got, "max_frame") {
+				t.Errorf("%q: %s", first, got)
+			}
+		})
+	}
 }

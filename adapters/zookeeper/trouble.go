@@ -23,7 +23,7 @@ func (s *Server) tell(ctx context.Context, c *conn, what string, why error) {
 	case errors.Is(why, errSlow), errors.Is(why, sdk.ErrOverwhelmed), errors.Is(why, errWatchesLate):
 		count, blame = &s.stats.Slow, s.cfg.Metrics.Slow
 	case isFrameError(why), errors.Is(why, wire.ErrMalformed), errors.Is(why, errClientTLS), errors.Is(why, errClientPlain):
-	case errors.Is(why, errLongXids):
+	case errors.Is(why, errLongXids), errors.Is(why, errOtherProtocol):
 	case errors.Is(why, errHandshakeTLS) && sdk.ReportCertificate(s.cfg.Logins, s.Name(), c.address, why):
 		return
 	case errors.Is(why, os.ErrDeadlineExceeded) && !c.dismissed.Load(): // only the handshake has one for reading

@@ -99,7 +99,7 @@ func TestOwnerNeedsOnlyAPassword(t *testing.T) {
 		w.expect(1, "secret", "login 127.0.0.1 --user ann --fingerprint "+strings.Repeat("0", 64), "and not that of --fingerprint")
 		w.expect(1, "wrong", "login 127.0.0.1 --user ann --fingerprint "+w.fingerprint, "password or token is wrong")
 		w.expect(1, "", "login 127.0.0.1 --fingerprint "+w.fingerprint, "name your account with --user")
-		w.expect(0, "secret\n", "login 127.0.0.1 --user ann --ttl 1h --fingerprint "+w.fingerprint, `^logged in to 127.0.0.1:2281 as ann .*\n$`)
+		w.expect(0, "secret\n", "login 127.0.0.1 --user ann --ttl 1h --fingerprint "+w.fingerprint, `^note: the default profile is now 127.0.0.1\nlogged in to 127.0.0.1:2281 as ann .*\n$`)
 		w.works("whoami", `(?s)user: +ann\nroles: +shop.owner\nspaces: +shop /shop \(owner\)\nexpires: .*`+
 			`server: +127.0.0.1:2281,127.0.0.1:2282,127.0.0.1:2283\nhttp: +https://127.0.0.1:4768,.*:4770\nadmin: .*:9182\n`)
 		w.works("whoami --json", `^\{"user":"ann","admin":false,"roles":\["shop.owner"\],.*"expires":\d+`)

@@ -15,7 +15,7 @@ import (
 var serverless = []string{
 	"backup rescue", "backup verify",
 	"completion", "config", "flags", "frontend conform", "frontend copy", "frontend etcd", "frontend host", "frontend nats",
-	"frontend new", "frontend proto", "frontend soak", "help", "init", "key", "log", "manual", "nats asyncapi", "reload",
+	"frontend new", "frontend proto", "frontend soak", "help", "init", "key", "log", "manual", "nats asyncapi", "profile", "reload",
 	"snapshot", "soak", "user recover", "validator bench", "validator new", "validator test", "version",
 	"etcd keep-leases", // only 'etcd copy' starts it, and has waited for both stores
 }

@@ -39,14 +39,14 @@ func CountEverything(t *Tree) { t.quotas.complete = true }
 // affords reports whether the quotas allow a write. They stop clients, and not what the server itself writes as super, such
 // as history, which has bounds of its own and would end unseen.
 func (w *write) affords(path string, g growth) bool {
-	quotas := &w.tree.quotas
 	return w.who.Session == 0 && sdk.IsSuper(w.who.Identities) ||
-		w.tree.spaceAffords(path, g) && (len(quotas.byPath) == 0 || quotas.allow(path, g, &w.passed)) && w.fits(path, g.amount)
+		w.spaceAffords(path, g) && (len(w.tree.quotas.byPath) == 0 || w.subtreesAfford(path, g)) && w.fits(path, g.amount)
 }
 
-// allow reports whether all quotas on path and above it have room for the growth. It counts in passed those whose limits
-// the growth exceeds and may exceed.
-func (t *quotaTable) allow(path string, g growth, passed *int64) bool {
+// subtreesAfford reports whether all quotas on path and above it have room for the growth. It counts in w.passed those whose
+// limits the growth exceeds and may exceed.
+func (w *write) subtreesAfford(path string, g growth) bool {
+	t := &w.tree.quotas
 	for governed := range line(path) {
 		q, ok := t.byPath[governed]
 		if !ok {
@@ -55,14 +55,42 @@ func (t *quotaTable) allow(path string, g growth, passed *int64) bool {
 		there := t.nodes.extent(t.nodes.find(governed))
 		hard := q.hard.passed(there, g) || t.complete && q.totalPassed(there, g)
 		if hard && !t.lenient {
-			return false
+			return w.refuse(path, w.whyOverQuota(path, governed, there, g))
 		}
 		if hard || q.soft.passed(there, g) {
-			*passed++
+			w.passed++
 		}
 	}
 	return true
 }
+
+// whyOverQuota says which limit of the quota of a subtree a growth would exceed. A client that may not read the quota learns
+// neither its path nor its numbers.
+func (w *write) whyOverQuota(path, governed string, there amount, g growth) string {
+	t, reason := w.tree, sdk.ReasonQuota
+	if root, nodes, bytes := t.roles.Quota(path); nodes != 0 || bytes != 0 {
+		reason = "quota exceeded: in the space " + t.spaceName(root) + ", the subtree"
+	}
+	limits := quotaPath + governed + "/" + limitsName
+	if at := t.nodes.find(limits); at == 0 || !w.may(t.nodes.at(at), limits, sdk.PermRead) {
+		return reason + " has a quota that you may not read; delete data, or ask an administrator to raise the quota"
+	}
+	q := t.quotas.byPath[governed]
+	there.add(g.amount)
+	amount, unit, limit, flag := there.meta, "bytes of names and ACLs", q.hard.bytes+ordinaryMeta*there.nodes+spareMeta, "--data SIZE"
+	switch {
+	case g.nodes > 0 && q.hard.nodes >= 0 && there.nodes > q.hard.nodes:
+		amount, unit, limit, flag = there.nodes, "nodes", q.hard.nodes, "--nodes NUMBER"
+	case g.bytes > 0 && q.hard.bytes >= 0 && there.bytes > q.hard.bytes:
+		amount, unit, limit = there.bytes, "bytes of data", q.hard.bytes
+	case q.total >= 0:
+		amount, unit, limit, flag = there.total(), "bytes", q.total, "--total SIZE"
+	}
+	return fmt.Sprintf("%s %.300q would have %d %s, and the limit is %d; "+askToRaise, reason, governed, amount, unit, limit, "quota set PATH "+flag)
+}
+
+// askToRaise ends the refusal of a quota. It takes the arguments of a command.
+const askToRaise = "delete data, or ask an administrator to run 'grove %s'"
 
 // line gives the paths of the nodes on the way down to path, itself included, the root not.
 func line(path string) iter.Seq[string] {

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -163,7 +164,8 @@ func (w *write) mayEndLease(id int64) bool {
 }
 
 // spaceAffords reports whether the quota of a path's space has room for a growth.
-func (t *Tree) spaceAffords(path string, g growth) bool {
+func (w *write) spaceAffords(path string, g growth) bool {
+	t := w.tree
 	root, nodes, bytes := t.roles.Quota(path)
 	subtrees := []string{root}
 	if root == "" {
@@ -176,7 +178,26 @@ func (t *Tree) spaceAffords(path string, g growth) bool {
 	for _, each := range subtrees {
 		there.add(t.nodes.extent(t.nodes.find(each)))
 	}
-	return (nodes == 0 || g.nodes <= 0 || there.nodes <= nodes) && (bytes == 0 || g.total() <= 0 || there.total() <= bytes)
+	amount, unit, limit, flag := there.total(), "bytes", bytes, "--max-bytes SIZE"
+	if nodes != 0 && g.nodes > 0 && there.nodes > nodes {
+		amount, unit, limit, flag = there.nodes, "nodes", nodes, "--max-nodes NUMBER"
+	} else if bytes == 0 || g.total() <= 0 || there.total() <= bytes {
+		return true
+	}
+	excess := fmt.Sprintf("would have %d %s, and the limit is %d; ", amount, unit, limit)
+	if root == "" {
+		return w.refuse(path, "quota exceeded: the space's rules, modules or history policies "+excess+"nobody can raise it, so delete some")
+	}
+	name := t.spaceName(root)
+	return w.refuse(path, fmt.Sprintf("quota exceeded: the space %s %s"+askToRaise, name, excess, "space set "+name+" "+flag))
+}
+
+// spaceName returns the name of the space with a root, or that root if the roles know no names.
+func (t *Tree) spaceName(root string) string {
+	if named, ok := t.roles.(interface{ SpaceName(root string) string }); ok {
+		return named.SpaceName(root)
+	}
+	return root
 }
 
 // Use returns the nodes at and below a path, and their bytes as the quota of a space counts them.

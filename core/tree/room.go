@@ -54,14 +54,27 @@ func (w *write) fits(path string, more amount) bool {
 	if reason == "" || sdk.IsSuper(w.who.Identities) {
 		return true
 	}
-	w.refusal = &sdk.Refusal{Reason: reason, Path: strings.Clone(path[:min(len(path), maxRefusedPath)]), Code: sdk.CodeQuotaExceeded}
+	return w.refuse(path, reason)
+}
+
+// refuse keeps the reason why a node may not grow, and returns false. The reason is no part of the state.
+func (w *write) refuse(path, reason string) bool {
+	w.refusal = &sdk.Refusal{Reason: reason, Path: path, Code: sdk.CodeQuotaExceeded}
 	return false
 }
 
-// explain adds the refusal of the room to the result of the write, if there is one.
-func (w *write) explain(result *sdk.Result) {
-	if w.refusal != nil {
-		w.refusal.Op = max(slices.IndexFunc(result.Multi, func(r sdk.OpResult) bool { return r.Code != sdk.OK }), 0)
-		result.Refusal = w.refusal
+// explain adds the refusal of a quota or of the room to the result of the write, if there is one.
+func (w *write) explain(op *sdk.Op, result *sdk.Result) {
+	r := w.refusal
+	if r == nil {
+		return
 	}
+	r.Op = max(slices.IndexFunc(result.Multi, func(r sdk.OpResult) bool { return r.Code != sdk.OK }), 0)
+	if op.Kind == sdk.OpMulti {
+		op = &op.Ops[r.Op]
+	}
+	if op.Kind != sdk.OpKeys && op.Kind != sdk.OpGrantLease { // the node that grows may be a parent, or have a sequence number
+		r.Path = op.Path
+	}
+	r.Path, result.Refusal = strings.Clone(r.Path[:min(len(r.Path), maxRefusedPath)]), r
 }

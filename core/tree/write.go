@@ -28,7 +28,7 @@ func (t *Tree) Write(at Stamp, who Actor, op *sdk.Op, dst []Effect) (sdk.Result,
 	default:
 		result, code = w.apply(op)
 	}
-	w.explain(&result)
+	w.explain(op, &result)
 	return result, code, w.settle()
 }
 
@@ -48,7 +48,7 @@ type write struct {
 	repeats  bool // it may write a key twice
 	journal  []undo
 	tally    tally
-	refusal  *sdk.Refusal // by the room
+	refusal  *sdk.Refusal // by a quota or the room
 }
 
 // begin starts a transaction that appends its effects to dst.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"crypto/tls"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +26,9 @@ const (
 	majorVersion    = 3
 )
 
+// otherProtocols names protocols by the first four bytes of a server, which ZooKeeper's protocol takes for a length.
+var otherProtocols = map[string]string{"HTTP": "HTTP", "INFO": "NATS", "SSH-": "SSH", "-ERR": "the protocol of Redis"}
+
 // busyWait tells two servers apart that hang up in a handshake: one without TLS does so at once, and a busy one later.
 const busyWait = time.Second
 
@@ -41,8 +45,13 @@ func explainTLS(err error, duringHandshake bool) (explained error, refused bool)
 		if second == majorVersion && (first == recordAlert || first == recordHandshake) {
 			return ErrNeedsTLS, true
 		}
+		if protocol := otherProtocols[string(binary.BigEndian.AppendUint32(nil, uint32(frame.Length)))]; protocol != "" {
+			return fmt.Errorf("the server speaks %s at this port: use the port of listen.zookeeper or listen.zookeeper_tls", protocol), true
+		}
 	}
-	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
+	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok && string(record.RecordHeader[:4]) == "INFO" {
+		return fmt.Errorf("%w: it speaks NATS", ErrNoTLS), true
+	} else if ok {
 		return fmt.Errorf("%w: %w", ErrNoTLS, err), true
 	}
 	if duringHandshake && isHangUp(err) {

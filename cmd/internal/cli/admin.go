@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -83,6 +85,26 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 	}
 	a.located = address
 	return address, nil
+}
+
+// LocateMember returns the admin port of a member in the report of a server. If that server was reached on this machine
+// without TLS, LocateMember refuses other machines, so that the login does not go there.
+func (a *AdminClient) LocateMember(ctx context.Context, report *zookeeper.ClusterReport, server string, m zookeeper.MemberReport) (string, error) {
+	conn := *a.conn
+	conn.Servers = server
+	if m.ID != report.Node {
+		conn.Servers = ReachableAddress(m.Clients, m.Peer)
+		own, _, _ := net.SplitHostPort(server)
+		if host, _, _ := net.SplitHostPort(conn.Servers); m.Problem != "" || host == "" || IsLoopback(own) && !IsLoopback(host) && !conn.speaksTLS() {
+			return "", errors.New(cmp.Or(m.Problem, "it has no address for this machine in cluster.clients: ask it with --admin HOST:PORT"))
+		}
+		other, _, err := conn.ClusterReport(ctx)
+		same := func(a, b zookeeper.MemberReport) bool { return a.ID == b.ID && a.Peer == b.Peer }
+		if err != nil || other.Node != m.ID || !slices.EqualFunc(other.Members, report.Members, same) {
+			return "", cmp.Or(err, fmt.Errorf("another server answers at %s", conn.Servers))
+		}
+	}
+	return (&AdminClient{Address: defaultAdmin, conn: &conn}).Locate(ctx)
 }
 
 // findForwarded returns an address at which the server's own admin port answers, beginning with the one that it has named.

@@ -41,6 +41,9 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 			return err
 		}
 	}
+	if errors.Is(err, client.ErrNoSession) && a.conn.speaksHTTP(ctx) {
+		return fmt.Errorf("%w; that port speaks HTTP or etcd's protocol: give --server the port of listen.zookeeper or listen.zookeeper_tls", err)
+	}
 	var status ServerStatus
 	address, adminErr := a.Locate(ctx)
 	if adminErr == nil {
@@ -65,6 +68,20 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 		return fmt.Errorf("%w; the server's admin port tells why: name it with --admin HOST:PORT", err)
 	}
 	return err
+}
+
+// speaksHTTP reports whether --server is one address that answers HTTP. An HTTP server takes a ZooKeeper handshake for the
+// start of a line, and waits for the rest in silence.
+func (c *Connection) speaksHTTP(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, explainTimeout/4)
+	defer cancel()
+	secure, err := c.TLSConfig()
+	if err != nil || strings.Contains(c.Servers, ",") {
+		return false
+	}
+	probe := "ruok" + strings.Repeat("\r\n", 16) // the etcd port waits for as many bytes as the HTTP/2 preface has
+	reply, _ := FourLetterWord(ctx, client.Config{TLS: secure}, c.Servers, probe)
+	return strings.HasPrefix(reply, "HTTP/")
 }
 
 // explainCompiling extends the error of a request without an answer if the server is compiling the module of a rule.

@@ -68,7 +68,9 @@ func authorizeAccount(c *access.Caller, r *access.Request) *access.Error {
 
 func authorizeRoles(c *access.Caller, roles ...string) *access.Error {
 	for _, role := range roles {
-		if space := spaceOfRole(role); space == "" {
+		if space := spaceOfRole(role); space == "" && len(c.Owns) > 0 {
+			return refused("%s; an owner manages the roles named %s.NAME", needsAdmin(c, "managing a role outside a space"), c.Owns[0])
+		} else if space == "" {
 			return needsAdmin(c, "managing a role outside a space")
 		} else if c.Token != nil && c.Token.Limit != nil {
 			return refused("a token with a limit cannot manage roles")

@@ -1,8 +1,10 @@
 package accounts
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -58,4 +60,36 @@ func (d *Dependents) Credentials() []string {
 		}
 	}
 	return append(created, ofLogins...)
+}
+
+// WarningOfOwner returns what stays behind if a request removes an owner of spaces or an administrator, or revokes such a
+// role. It returns "" for other requests. The table does not record who has created a token.
+func WarningOfOwner(t *Table, r *access.Request) string {
+	a := t.accounts[r.Name]
+	if a == nil || r.Keys != "" || r.Do != access.RemoveAccount && len(r.RemoveRoles) == 0 {
+		return ""
+	}
+	loses := func(role string) bool {
+		return slices.Contains(a.Roles, role) && (r.Do == access.RemoveAccount || slices.Contains(r.RemoveRoles, role))
+	}
+	var services, warnings []string
+	for _, space := range slices.Sorted(maps.Keys(t.spaces.byName)) {
+		role := access.OwnerRole(space)
+		owns := func(other *account) bool {
+			return other != a && other.Space == "" && slices.Contains(other.Roles, role)
+		}
+		if loses(role) && a.Space == "" && !slices.ContainsFunc(slices.Collect(maps.Values(t.accounts)), owns) {
+			warnings = append(warnings, fmt.Sprintf("no user account owns the space %s now: run 'grove user grant USER %s' as an administrator", space, role))
+		}
+		for _, name := range slices.Sorted(maps.Keys(t.services[space])) {
+			if (loses(role) || loses(access.AdminRole)) && name != a.Name {
+				services = append(services, fmt.Sprintf("%s (tokens: %d)", name, len(t.tokensOf[name])))
+			}
+		}
+	}
+	if len(services) > 0 {
+		warnings = append(warnings, fmt.Sprintf("tokens and passwords that %s has created for service accounts still work: run 'grove token list NAME', "+
+			"'grove token revoke ID' and 'grove user password NAME' for each service account (%d in all): %.600s", a.Name, len(services), strings.Join(services, ", ")))
+	}
+	return strings.Join(warnings, "; ")
 }

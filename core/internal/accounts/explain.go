@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -117,45 +116,10 @@ func (t *Table) whyNoRole(who []sdk.Identity, perm sdk.Perm, path string) string
 	return fmt.Sprintf("no role of %s grants %s on %s", caller.Accounts[0], name, path)
 }
 
-// explainQuota returns the use and the quota of the space of a path, or nil if that has no quota.
-func (t *Table) explainQuota(nodes *tree.Tree, index int, path string) *sdk.Refusal {
-	space := t.SpaceOf(path)
-	if space == nil || space.MaxNodes == 0 && space.MaxBytes == 0 {
-		return nil
-	}
-	of := func(used, most int64) string {
-		if most == 0 {
-			return fmt.Sprint(used)
-		}
-		return fmt.Sprintf("%d of %d", used, most)
-	}
-	use := withUse(space, nodes)
-	reason := fmt.Sprintf("the space %s uses %s nodes and %s bytes", space.Name, of(use.Nodes, use.MaxNodes), of(use.Bytes, use.MaxBytes))
-	if hasSubtreeQuota(nodes, path) { // its path stays out of the reason, because the client may not be allowed to read the quota
-		reason = "the quota of a subtree or of the space is full; see 'grove quota list'; " + reason
-	}
-	return &sdk.Refusal{Op: index, Path: string([]byte(path)), Code: sdk.CodeQuotaExceeded, Reason: reason}
-}
-
-// hasSubtreeQuota reports whether a node at or above a path has one of ZooKeeper's quotas.
-func hasSubtreeQuota(nodes *tree.Tree, path string) bool {
-	above := ""
-	for name := range strings.SplitSeq(strings.TrimPrefix(path, "/"), "/") {
-		above += "/" + name
-		if _, exists := nodes.Stat(quotasRoot + above); !exists {
-			break
-		}
-		if _, exists := nodes.Stat(quotasRoot + above + "/zookeeper_limits"); exists {
-			return true
-		}
-	}
-	return false
-}
-
 // maxExplainedPath limits the bytes of a path for which a refusal gets a reason.
 const maxExplainedPath = 4 << 10
 
-// Explain returns which right or room was missing for a request that the tree has just refused, or nil. A cluster without
+// Explain returns which right was missing for a request that the tree has just refused, or nil. A cluster without
 // accounts explains nothing, like ZooKeeper.
 func (t *Table) Explain(nodes *tree.Tree, who []sdk.Identity, op *sdk.Op, reply *sdk.Result, code sdk.Code) *sdk.Refusal {
 	if t.Changes == 0 {
@@ -167,9 +131,6 @@ func (t *Table) Explain(nodes *tree.Tree, who []sdk.Identity, op *sdk.Op, reply 
 			return nil
 		}
 		op, code = &op.Ops[index], reply.Multi[index].Code
-	}
-	if code == sdk.CodeQuotaExceeded && len(op.Path) <= maxExplainedPath {
-		return t.explainQuota(nodes, index, op.Path)
 	}
 	if code != sdk.CodeNoAuth || len(op.Path) > maxExplainedPath {
 		return nil

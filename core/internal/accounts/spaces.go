@@ -112,6 +112,9 @@ func (t *Table) Quota(path string) (root string, nodes, bytes int64) {
 	return "", 0, 0
 }
 
+// SpaceName returns the name of the space with a root. The tree puts it into the refusal of a quota.
+func (t *Table) SpaceName(root string) string { return t.spaces.byPath[root].Name }
+
 // spaceOfRole returns the name of the space to which a role belongs, or "".
 func spaceOfRole(role string) string {
 	if space, _, ok := strings.Cut(role, "."); ok && !IsOfKeys(role) {

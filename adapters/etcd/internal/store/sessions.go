@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"sync"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -122,7 +123,9 @@ func Failure(err error) error {
 // Refusal returns etcd's error for a reply, or nil if the operation has succeeded. The reason of a validator is its text.
 func Refusal(reply *sdk.Message) error {
 	code, _ := Outcome(reply)
-	if refusal := reply.Result.Refusal; refusal != nil && (refusal.Validator != "" || code != sdk.CodeNoAuth) {
+	refusal := reply.Result.Refusal
+	// Clients know etcd's errors for a missing permission and for a quota by their exact text.
+	if refusal != nil && (refusal.Validator != "" || code != sdk.CodeNoAuth && !strings.HasPrefix(refusal.Reason, sdk.ReasonQuota)) {
 		return status.Error(codes.InvalidArgument, refusal.Error())
 	}
 	switch code {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // maxTop is how many clients and how many paths a Top lists.
@@ -33,10 +34,13 @@ type TopClient struct {
 	Writes       int64   `json:"writes"`
 	ReadLatency  float64 `json:"read_latency_ms"`
 	WriteLatency float64 `json:"write_latency_ms"`
+
+	User   string `json:"user,omitempty"`   // as access.UserOf names it; only if the paths are counted
+	Member string `json:"member,omitempty"` // only in a list of several members
 }
 
 // Top compares the counters of all connections before and after a duration, or the end of ctx. With withPaths it also
-// counts the requests for each path meanwhile.
+// counts the requests for each path meanwhile, and names the users.
 func (a Admin) Top(ctx context.Context, during time.Duration, withPaths bool) Top {
 	before := a.sample()
 	var paths stats.PathCounter
@@ -53,6 +57,9 @@ func (a Admin) Top(ctx context.Context, during time.Duration, withPaths bool) To
 	for c, now := range a.sample() {
 		if client := now.since(before[c]); client.Requests > 0 {
 			client.Address = c.Remote.String()
+			if who := c.State().Identities; withPaths && who != nil {
+				client.User = access.UserOf(who())
+			}
 			top.Clients = append(top.Clients, client)
 		}
 	}

@@ -30,6 +30,7 @@ type ConnState struct {
 	Own         Totals // since ResetOwn
 	Share       Totals // what the connection adds to the totals of its port, since ResetShare
 	Last        Reply
+	Identities  func() []sdk.Identity // of the session; nil before the handshake, or if the host does not tell them
 }
 
 // Reply describes the last reply that a connection has sent. It is zero if there was none.
@@ -48,10 +49,14 @@ func NewConn(remote net.Addr) *Conn { return &Conn{Remote: remote, Opened: time.
 func (c *Conn) Clock(now time.Time) uint64 { return uint64(now.Sub(c.Opened).Microseconds()) }
 
 // SetSession records the session that the handshake has opened.
-func (c *Conn) SetSession(info sdk.SessionInfo) {
+func (c *Conn) SetSession(session sdk.Session) {
+	info := session.Info()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.state.SessionID, c.state.Timeout = info.ID, info.Timeout
+	if known, ok := session.(interface{ Identities() []sdk.Identity }); ok {
+		c.state.Identities = known.Identities
+	}
 }
 
 // CountRequests counts n requests that arrived at clock.

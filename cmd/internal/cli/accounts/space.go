@@ -38,7 +38,7 @@ func addSettings(cmd *cobra.Command, request *access.Request) {
 	}
 	cmd.Flags().Func("max-nodes", "`NUMBER` of nodes that it can have, or none", quota(&request.MaxNodes, count))
 	cmd.Flags().Func("max-bytes", "`SIZE` of its data, names and ACLs, or none", quota(&request.MaxBytes, parse.Size))
-	cmd.Flags().Func("weight", "its share of the writes of a busy cluster, a `NUMBER` relative to other spaces; at first 1", func(text string) error {
+	cmd.Flags().Func("weight", "its share of the writes of a busy cluster, a `NUMBER` relative to other spaces; at first 1, the lowest", func(text string) error {
 		n, err := parse.UpTo(access.MaxWeight)(text)
 		request.Weight = new(int64(n))
 		return err
@@ -142,15 +142,15 @@ func removeSpaceCommand(env *cli.Env) *cobra.Command {
 
 func listSpacesCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "Print the spaces that you may see, and how much of its quota each uses", Args: names(0, 0),
+		Use: "list", Short: "Print the spaces that you may see, with their usage and their write throughput", Args: names(0, 0),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 			reply, err := send(ctx, env.Out, c, access.Request{Do: access.ListSpaces})
 			if err != nil {
 				return err
 			}
-			return printTable(env.Out, reply.Spaces, "NAME\tPATH\tNODES\tBYTES\tWEIGHT", func(s access.Space) []any {
+			return printTable(env.Out, reply.Spaces, "NAME\tPATH\tNODES\tBYTES\tWEIGHT\tWRITES/S", func(s access.Space) []any {
 				nodes, bytes := useOf(s)
-				return []any{s.Name, s.Path, nodes, bytes, s.Weight}
+				return []any{s.Name, s.Path, nodes, bytes, s.Weight, fmt.Sprintf("%.0f", s.WriteRate)}
 			})
 		}),
 	}

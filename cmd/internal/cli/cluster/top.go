@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -25,6 +26,7 @@ import (
 // topOptions holds the flags of 'grove top'.
 type topOptions struct {
 	once     bool
+	all      bool
 	interval time.Duration
 	rows     int
 	sort     string
@@ -41,10 +43,10 @@ func topCommand(env *cli.Env) *cobra.Command {
 	var o topOptions
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show the busiest clients and paths of a member, until interrupted",
-		Long: "Show which clients of the server at --server send the most requests, and which paths they read and write. The\n" +
-			"list is renewed until you interrupt the command. Only administrators see the paths.\n\n" +
-			"Requests over HTTP and of other frontends are not counted.",
+		Short: "Show the busiest clients and paths of the cluster, until interrupted",
+		Long: "Show which ZooKeeper clients of all members send the most requests, and which paths they read and write. The list is\n" +
+			"renewed until you interrupt the command. Only administrators see the users and paths.\n\n" +
+			"Requests of other frontends are not counted. 'grove space list' has the writes of each space through all frontends.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
@@ -55,10 +57,14 @@ func topCommand(env *cli.Env) *cobra.Command {
 			case o.rows < 1:
 				return errors.New("--rows: must be at least 1")
 			}
+			if !cmd.Flags().Changed("all-members") {
+				o.all = !env.Out.JSON && !env.Admin.Explicit
+			}
 			return cli.Fail(runTop(cmd.Context(), env, &o))
 		},
 	}
 	cmd.Flags().BoolVar(&o.once, "once", false, "print one list and end")
+	cmd.Flags().BoolVar(&o.all, "all-members", false, "count at all members; that is the default, except with --json or --admin")
 	cmd.Flags().DurationVar(&o.interval, "interval", 2*time.Second, "count for this time before each list")
 	cmd.Flags().IntVar(&o.rows, "rows", 15, "most clients and most paths in a list")
 	cmd.Flags().StringVar(&o.sort, "sort", "requests", "order of the clients: by requests, bytes or latency")
@@ -68,9 +74,9 @@ func topCommand(env *cli.Env) *cobra.Command {
 func runTop(ctx context.Context, env *cli.Env, o *topOptions) error {
 	polling := cli.Polling{Stderr: env.Out.Stderr}
 	for {
-		var top *zookeeper.Top
+		var top *clusterTop
 		err := env.Admin.Await(ctx, func(address string) (err error) {
-			top, err = fetchTop(ctx, env, address, o.interval)
+			top, err = gatherTop(ctx, env, address, o)
 			return err
 		})
 		switch {
@@ -92,29 +98,98 @@ func runTop(ctx context.Context, env *cli.Env, o *topOptions) error {
 	}
 }
 
+// clusterTop is the sum of what some members have counted.
+type clusterTop struct {
+	zookeeper.Top
+	Members []string `json:"members,omitempty"` // those that have counted; nil if the command has asked only one server
+	Missing []string `json:"missing,omitempty"` // the other members, each with the reason
+}
+
+// memberTimeout limits the search for the admin ports of the members, so that a silent member delays a list only so long.
+const memberTimeout = 5 * time.Second
+
+// gatherTop makes all members count during the same interval, or only the server with the admin port at address.
+func gatherTop(ctx context.Context, env *cli.Env, address string, o *topOptions) (*clusterTop, error) {
+	finding, cancel := context.WithTimeout(ctx, memberTimeout)
+	defer cancel()
+	var report *zookeeper.ClusterReport
+	var server string
+	if o.all {
+		report, server, _ = env.Conn.ClusterReport(finding) // without a report, the list says that it has only one member
+	}
+	if report == nil || len(report.Members) == 0 {
+		top, err := fetchTop(ctx, env, address, o.interval)
+		return &clusterTop{Top: top}, err
+	}
+	tops, errs := make([]zookeeper.Top, len(report.Members)), make([]error, len(report.Members))
+	var asking sync.WaitGroup
+	for i, m := range report.Members {
+		asking.Go(func() {
+			address, err := env.Admin.LocateMember(finding, report, server, m)
+			if err == nil {
+				tops[i], err = fetchTop(ctx, env, address, o.interval)
+			}
+			errs[i] = err
+		})
+	}
+	asking.Wait()
+	sum := &clusterTop{Top: zookeeper.Top{Clients: []zookeeper.TopClient{}}}
+	for i, m := range report.Members {
+		if errs[i] == nil {
+			sum.add(m.ID, tops[i])
+		} else if m.ID == report.Node && !slices.Contains(errs, nil) {
+			return nil, errs[i]
+		} else {
+			sum.Missing = append(sum.Missing, m.ID+": "+errs[i].Error())
+		}
+	}
+	return sum, nil
+}
+
+// add adds what a member has counted, and keeps the busiest clients and paths first.
+func (t *clusterTop) add(member string, top zookeeper.Top) {
+	t.Members, t.Seconds, t.Others = append(t.Members, member), max(t.Seconds, top.Seconds), t.Others+top.Others
+	for _, client := range top.Clients {
+		client.Member = member
+		t.Clients = append(t.Clients, client)
+	}
+	if t.Paths == nil {
+		t.Paths = top.Paths[:0:0] // it stays nil if the paths are hidden
+	}
+	for _, path := range top.Paths {
+		if i := slices.IndexFunc(t.Paths, func(p zookeeper.TopPath) bool { return p.Path == path.Path }); i >= 0 {
+			t.Paths[i].Reads, t.Paths[i].Writes = t.Paths[i].Reads+path.Reads, t.Paths[i].Writes+path.Writes
+		} else {
+			t.Paths = append(t.Paths, path)
+		}
+	}
+	slices.SortStableFunc(t.Clients, topOrders["requests"])
+	slices.SortStableFunc(t.Paths, func(a, b zookeeper.TopPath) int { return cmp.Compare(b.Reads+b.Writes, a.Reads+a.Writes) })
+}
+
 // fetchTop makes the server count requests for one interval, and returns the result.
-func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.Duration) (*zookeeper.Top, error) {
+func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.Duration) (top zookeeper.Top, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout+interval)
 	defer cancel()
 	resp, err := env.Admin.GetWithLogin(ctx, address, fmt.Sprintf("/top?seconds=%g", interval.Seconds()))
 	if err != nil {
-		return nil, err
+		return top, err
 	}
 	defer resp.Body.Close()
 	switch resp.StatusCode {
 	case http.StatusOK:
-		top := new(zookeeper.Top)
-		return top, json.NewDecoder(io.LimitReader(resp.Body, cli.MaxAdminReply)).Decode(top)
+		err = json.NewDecoder(io.LimitReader(resp.Body, cli.MaxAdminReply)).Decode(&top)
+		return top, err
 	case http.StatusUnauthorized:
-		return nil, errors.New("only an administrator can see the paths; without a login the list has only clients")
+		return top, errors.New("top takes only an administrator's login; 'grove space list' shows the writes of your spaces")
 	case http.StatusNotFound:
-		return nil, errors.New("the server belongs to an earlier release, which cannot count requests")
+		return top, errors.New("this is not an admin port (listen.admin), or the server belongs to an earlier release, which cannot count requests")
 	}
-	return nil, fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
+	return top, fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
 }
 
 // printTop prints one list. On a terminal, it replaces the previous list.
-func printTop(out *cli.Output, top *zookeeper.Top, o *topOptions) error {
+func printTop(out *cli.Output, top *clusterTop, o *topOptions) error {
 	if out.JSON {
 		return out.PrintJSON(top)
 	}
@@ -130,7 +205,7 @@ func printTop(out *cli.Output, top *zookeeper.Top, o *topOptions) error {
 	return err
 }
 
-func writeTop(out *cli.Output, top *zookeeper.Top, rows int) error {
+func writeTop(out *cli.Output, top *clusterTop, rows int) error {
 	perSecond := func(n int64) string { return formatRate(float64(n) / top.Seconds) }
 	kbPerSecond := func(n int64) string { return formatRate(float64(n) / 1000 / top.Seconds) }
 	var all zookeeper.TopClient
@@ -139,19 +214,24 @@ func writeTop(out *cli.Output, top *zookeeper.Top, rows int) error {
 		all.Received += client.Received
 		all.Sent += client.Sent
 	}
-	fmt.Fprintf(out.Stdout, "%s  active clients: %d, requests a second: %s\n\n", time.Now().Format(time.TimeOnly), len(top.Clients), perSecond(all.Requests))
-	err := out.PrintTable("REQUESTS/S\tIN KB/S\tOUT KB/S\tLATENCY\tREAD\tWRITE\tSESSION\tCLIENT", func(row func(...any)) {
+	fmt.Fprintf(out.Stdout, "%s  active clients: %d, requests a second: %s, counted at %s\n", time.Now().Format(time.TimeOnly), len(top.Clients),
+		perSecond(all.Requests), cmp.Or(strings.Join(top.Members, ", "), "one member only"))
+	for _, missing := range top.Missing {
+		fmt.Fprintln(out.Stdout, "not counted at", quoteIfUnprintable(missing))
+	}
+	fmt.Fprintln(out.Stdout)
+	err := out.PrintTable("REQUESTS/S\tIN KB/S\tOUT KB/S\tLATENCY\tREAD\tWRITE\tSESSION\tCLIENT\tMEMBER\tUSER", func(row func(...any)) {
 		for _, client := range top.Clients[:min(rows, len(top.Clients))] {
 			row(perSecond(client.Requests), kbPerSecond(client.Received), kbPerSecond(client.Sent), fmt.Sprintf("%.2fms", client.Latency),
 				formatLatency(client.ReadLatency, client.Reads), formatLatency(client.WriteLatency, client.Writes),
-				fmt.Sprintf("%#x", client.Session), client.Address)
+				fmt.Sprintf("%#x", client.Session), client.Address, cmp.Or(client.Member, "-"), quoteIfUnprintable(cmp.Or(client.User, "-")))
 		}
 	})
 	if err != nil {
 		return err
 	}
 	if top.Paths == nil {
-		fmt.Fprintln(out.Stdout, "\nTo see paths, log in as an administrator.")
+		fmt.Fprintln(out.Stdout, "\nTo see users and paths, log in as an administrator.")
 		return nil
 	}
 	fmt.Fprintln(out.Stdout)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,10 +13,19 @@ import (
 func TestTopFigures(t *testing.T) {
 	var text strings.Builder
 	client := zookeeper.TopClient{Address: "a:1", Session: 1, Requests: 500_000, Received: 800, Latency: 0.25, Reads: 9, ReadLatency: 0.5}
-	if err := writeTop(&cli.Output{Stdout: &text}, &zookeeper.Top{Seconds: 2, Clients: []zookeeper.TopClient{client}}, 1); err != nil {
+	if err := writeTop(&cli.Output{Stdout: &text}, &clusterTop{Top: zookeeper.Top{Seconds: 2, Clients: []zookeeper.TopClient{client}}}, 1); err != nil {
 		t.Fatal(err)
 	}
 	if got := strings.Join(strings.Fields(text.String()), " "); !strings.Contains(got, "250000 0.4 0 0.25ms 0.50ms - 0x1 a:1") {
 		t.Error(got)
+	}
+}
+
+func TestTopAddsThePathsOfMembers(t *testing.T) {
+	var sum clusterTop
+	sum.add("n1", zookeeper.Top{Paths: []zookeeper.TopPath{{Path: "/a", Reads: 5}, {Path: "/b", Writes: 3}}})
+	sum.add("n2", zookeeper.Top{Paths: []zookeeper.TopPath{{Path: "/b", Reads: 1, Writes: 2}}})
+	if want := []zookeeper.TopPath{{Path: "/b", Reads: 1, Writes: 5}, {Path: "/a", Reads: 5}}; !slices.Equal(sum.Paths, want) {
+		t.Errorf("got %v, want %v", sum.Paths, want)
 	}
 }

@@ -1,4 +1,4 @@
-// Package login has the commands login, logout and whoami. Package profile describes the files that they keep.
+// Package login has the commands login, logout, whoami and profile. Package profile describes the files that they keep.
 //
 // A login takes four steps, and sends no secret before the third: it finds the server, decides whether to trust it, gets a
 // token for the password, and saves a profile.
@@ -12,5 +12,5 @@ import (
 
 // Commands returns the commands of this package.
 func Commands(env *cli.Env) []*cobra.Command {
-	return []*cobra.Command{loginCommand(env), logoutCommand(env), whoamiCommand(env)}
+	return []*cobra.Command{loginCommand(env), logoutCommand(env), whoamiCommand(env), profileCommand(env.Out)}
 }

@@ -17,7 +17,6 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
-	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -40,7 +39,7 @@ func loginCommand(env *cli.Env) *cobra.Command {
 	l := &login{env: env}
 	cmd := &cobra.Command{
 		Use: "login [HOST[:PORT]]", Short: "Log in to a cluster, and save a profile with a token for the next commands", Args: cli.RangeArgs(0, 1),
-		Long: "Log in to a cluster, and save a profile with a token and the addresses of all members. The next commands use it.\n" +
+		Long: "Log in to a cluster, and save a profile with a token and the addresses of all members. It becomes the default.\n" +
 			"The profile has the name of HOST, or that of --profile. It replaces one of this name, whose token ends.\n" +
 			"Without HOST, the command logs in to the cluster of the present profile again. Without PORT it tries 2281 and 2181.\n\n" +
 			"The command asks for the user and the password. --user takes NAME, NAME:PASSWORD or @FILE. In a script, standard input\n" +
@@ -231,12 +230,18 @@ func (l *login) replaceProfile(ctx context.Context, s *server, session *client.C
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.env.Conn.Timeout)
 	defer cancel()
+	names, formerDefault := profile.Names()
 	saved, err := profile.Save(l.name, values, secret, encodePEM(s.authorities))
 	if err != nil {
 		if user != "" {
 			_, _ = access.Do(ctx, session, access.Request{Do: access.RevokeToken, Name: token.ID}) // err matters more
 		}
 		return fmt.Errorf("save the profile: %w", err)
+	}
+	if formerDefault != l.name && slices.Contains(names, formerDefault) {
+		l.env.Out.Notef("note: the default profile is now %s; 'grove profile use %s' switches back", l.name, formerDefault)
+	} else if formerDefault != l.name {
+		l.env.Out.Notef("note: the default profile is now %s", l.name)
 	}
 	if former != nil {
 		formerErr = former.end(ctx, l.env.Conn, session, l.former.Values[profile.Account] == user && l.former.Serves(s.address))
@@ -279,13 +284,7 @@ func absolute(file string) string {
 
 // print says what was saved, and warns of variables that override it.
 func (l *login) print(saved profile.Profile, s *server, token access.Token) error {
-	for _, flag := range []string{"profile", "server", "admin", "user", "token", "auth", "sasl"} {
-		variable := config.ClientVariable(flag)
-		value := os.Getenv(variable)
-		if value != "" && (flag != "profile" || value != l.name) && (flag != "server" || !saved.Serves(value)) {
-			fmt.Fprintf(l.env.Out.Stderr, "warning: the variable %s overrides the new profile: unset it\n", variable)
-		}
-	}
+	warnOfVariables(l.env.Out, saved)
 	line := fmt.Sprintf("saved the profile %s for %s, without a login", l.name, s.address)
 	if token.ID != "" {
 		line = fmt.Sprintf("logged in to %s as %s until %s, with the profile %s", s.address, token.Account, formatTime(token.Expires), l.name)

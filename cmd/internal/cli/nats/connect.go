@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 	"strings"
 
@@ -167,6 +168,9 @@ func dial(endpoint cli.Endpoint, options []nats.Option) (*nats.Conn, error) {
 		}
 		return nil
 	})...)
+	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "read" && failed.Timeout() { // a NATS server speaks first
+		err = fmt.Errorf("%w; check that this is the port of nats.listen", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", redactURLs(servers), err)
 	}

@@ -1,7 +1,7 @@
 // Package profile reads and writes the files from which commands take their flags. The user's configuration folder has:
 //
 //	grove/profile.yaml       the profile that the user has written, if any
-//	grove/current            the name of the profile that 'grove login' has saved last
+//	grove/current            the name of the default profile, which 'grove login' and 'grove profile use' set
 //	grove/profiles/NAME/     a profile that 'grove login' has saved
 //	  profile.yaml             the flags, and the addresses of the other ports
 //	  token                    replaced by each login, so a running command finds the new one

@@ -55,7 +55,7 @@ func Saved(name string) (Profile, error) {
 	return p, err
 }
 
-// current returns the profile that was saved last, or the zero value. After the user has deleted it, commands fail, because
+// current returns the default profile, or the zero value. After the user has deleted it, commands fail, because
 // they would otherwise turn to another cluster.
 func current(folder string) (Profile, error) {
 	file := filepath.Join(folder, currentFile)
@@ -67,7 +67,7 @@ func current(folder string) (Profile, error) {
 	}
 	p, err := Saved(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("the profile %.80q is gone: run 'grove login HOST', or delete %s", name, file)
+		err = fmt.Errorf("the profile %.80q is gone: run 'grove login HOST' or 'grove profile use NAME', or delete %s", name, file)
 	}
 	return p, err
 }
@@ -114,7 +114,32 @@ func Save(name string, values map[string]string, token string, authority []byte)
 	if err := p.write(); err != nil {
 		return Profile{}, err
 	}
-	return p, replace(filepath.Join(folder, currentFile), []byte(name+"\n"))
+	return p, SetDefault(name)
+}
+
+// SetDefault makes commands use the saved profile with a name.
+func SetDefault(name string) error {
+	folder, err := configFolder()
+	if err != nil {
+		return err
+	}
+	return replace(filepath.Join(folder, currentFile), []byte(name+"\n"))
+}
+
+// Names returns the names of the saved profiles in order, and the name of the default profile or "".
+func Names() (names []string, chosen string) {
+	folder, err := configFolder()
+	if err != nil {
+		return nil, ""
+	}
+	entries, _ := os.ReadDir(filepath.Join(folder, savedFolder)) // both are missing before the first login
+	chosen, _ = textfile.ReadValue(filepath.Join(folder, currentFile))
+	for _, entry := range entries {
+		if _, err := Saved(entry.Name()); !errors.Is(err, fs.ErrNotExist) {
+			names = append(names, entry.Name())
+		}
+	}
+	return names, chosen
 }
 
 // RemoveToken removes the token from a saved profile.

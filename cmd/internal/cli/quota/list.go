@@ -1,9 +1,11 @@
 package quota
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,6 +13,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -20,6 +23,7 @@ type report struct {
 	Nodes usage  `json:"nodes"`
 	Data  usage  `json:"data"`
 	Total usage  `json:"total"`
+	Space string `json:"space,omitempty"` // set for the quota of a space
 }
 
 // usage is one count of a quota. A number is nil if the quota does not have it.
@@ -52,10 +56,15 @@ func (n numbers) get(key string) *int64 {
 }
 
 func listCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use: "list", Short: "Print all quotas, and how much of each is used", Args: cli.RangeArgs(0, 0),
+	var withSpaces bool
+	cmd := &cobra.Command{
+		Use: "list", Short: "Print the quotas of subtrees and spaces, and how much of each is used", Args: cli.RangeArgs(0, 0),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 			reports, err := list(ctx, c)
+			subtrees := len(reports)
+			if err == nil && (withSpaces || !env.Out.JSON) {
+				reports, err = appendSpaces(ctx, c, reports)
+			}
 			if err == nil {
 				err = warnIfSoft(ctx, env.Out, c)
 			}
@@ -65,13 +74,37 @@ func listCommand(env *cli.Env) *cobra.Command {
 			case env.Out.JSON:
 				return env.Out.PrintJSON(reports)
 			}
-			return env.Out.PrintTable("PATH\tNODES\tDATA\tTOTAL", func(row func(...any)) {
+			heading := []string{"PATH", "NODES", "DATA", "TOTAL"}
+			if len(reports) > subtrees {
+				heading = append(heading, "SPACE")
+			}
+			return env.Out.PrintTable(strings.Join(heading, "\t"), func(row func(...any)) {
 				for _, r := range reports {
-					row(r.Path, r.Nodes, r.Data, r.Total)
+					row([]any{r.Path, r.Nodes, r.Data, r.Total, cmp.Or(r.Space, "-")}[:len(heading)]...)
 				}
 			})
 		}),
 	}
+	cmd.Flags().BoolVar(&withSpaces, "spaces", false, "with --json, also print the quotas of spaces, as the table does")
+	return cmd
+}
+
+// appendSpaces adds the quotas of the spaces that the user may see.
+func appendSpaces(ctx context.Context, c *client.Client, reports []report) ([]report, error) {
+	reply, err := access.Do(ctx, c, access.Request{Do: access.ListSpaces})
+	if code, answered := errors.AsType[sdk.Code](err); answered && code != sdk.CodeConnectionLoss && code != sdk.CodeSessionExpired {
+		return reports, nil // the user has no account, or the server has no spaces
+	}
+	for _, s := range reply.Spaces {
+		if s.MaxNodes != 0 || s.MaxBytes != 0 {
+			used, limits := numbers{"nodes": s.Nodes, "bytes": s.Bytes}, numbers{"nodes": s.MaxNodes, "bytes": s.MaxBytes}
+			maps.DeleteFunc(used, func(string, int64) bool { return s.HidesUse })
+			maps.DeleteFunc(limits, func(_ string, limit int64) bool { return limit == 0 })
+			use := func(key string) usage { return usage{Used: used.get(key), Hard: limits.get(key)} }
+			reports = append(reports, report{Path: s.Path, Nodes: use("nodes"), Total: use("bytes"), Space: s.Name})
+		}
+	}
+	return reports, err
 }
 
 // list returns all quotas in the order of their paths. It skips a quota that another client deletes meanwhile.

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/recipes"
 )
 
@@ -77,7 +78,11 @@ func runWithLock(ctx context.Context, h *holder, path string, wait time.Duration
 // acquire waits for the lock for at most wait. It tries once if wait is 0, and waits without a limit if wait is negative.
 func acquire(ctx context.Context, lock *recipes.Lock, wait time.Duration) (*recipes.Hold, error) {
 	if wait == 0 {
-		return lock.Try(ctx)
+		hold, err := lock.Try(ctx)
+		if errors.Is(err, recipes.ErrTaken) {
+			err = fmt.Errorf("%w%s", err, describeHolder(ctx, lock))
+		}
+		return hold, err
 	}
 	if wait < 0 {
 		return lock.Acquire(ctx)
@@ -86,7 +91,22 @@ func acquire(ctx context.Context, lock *recipes.Lock, wait time.Duration) (*reci
 	defer cancel()
 	hold, err := lock.Acquire(limited)
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("lock %s: another program had it for %v (--wait)", lock.Path, wait)
+		err = fmt.Errorf("lock %s: another program had it for %v (--wait)%s", lock.Path, wait, describeHolder(ctx, lock))
 	}
 	return hold, err
+}
+
+// describeHolder returns the end of a message that names the holder of a lock, or "" if no other program holds it now.
+func describeHolder(ctx context.Context, lock *recipes.Lock) string {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // the caller wants its answer soon
+	defer cancel()
+	first, _, err := (&recipes.Election{Client: lock.Client, Path: lock.Path}).Leader(ctx)
+	if errors.Is(err, sdk.CodeNoAuth) {
+		return "; you may not read who holds it"
+	}
+	stat, exists, _ := lock.Client.Exists(ctx, first.Node) // it fails if there is no holder
+	if !exists || stat.EphemeralOwner == lock.Client.SessionID() {
+		return ""
+	}
+	return fmt.Sprintf("; the holder is %.200q (session %#x), which asked for it at %s", first.Data, stat.EphemeralOwner, cli.FormatTime(stat.Ctime))
 }
