@@ -46,9 +46,10 @@ try {
     ...(urls.some((url) => url.protocol === "tls:") && tlsOptions()),
     maxReconnectAttempts: -1,
     // With these times the client soon leaves a member that has died or hangs.
-    timeout: 5000,
+    timeout: 2000,
     reconnectTimeWait: 500,
-    pingInterval: 2000,
+    pingInterval: 1000,
+    maxPingOut: 3,
   });
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
   for await (const { nodes } of mirror(connection, root)) {

@@ -37,7 +37,8 @@ async def connect(urls: list[str]) -> Any:
         said.clear()
 
     # With these times the client soon leaves a member that has died or hangs.
-    times: dict[str, Any] = {"connect_timeout": 5, "reconnect_time_wait": 0.5, "ping_interval": 2}
+    times: dict[str, Any] = {"connect_timeout": 2, "reconnect_time_wait": 0.5}
+    times |= {"ping_interval": 1, "max_outstanding_pings": 3}
     logging.getLogger("asyncio").setLevel(logging.ERROR)  # it warns about nats-py whenever a server ends TLS
     callbacks: dict[str, Any] = {"error_cb": report, "reconnected_cb": forget}
     connection = await nats.connect(urls, max_reconnect_attempts=-1, **callbacks, **login, **times)

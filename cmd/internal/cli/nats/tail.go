@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/spf13/cobra"
@@ -94,6 +95,7 @@ func (t *tail) choose(text, prefix string) error {
 func (t *tail) run(ctx context.Context) error {
 	subject := t.selected.subject
 	conn, err := connect(ctx, t.conn, t.target, nats.Name("grove nats tail"), nats.MaxReconnects(-1),
+		nats.PingInterval(5*time.Second), // to leave a member that hangs; on a slow link the answer waits behind the messages
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { t.reportDisconnect(err) }))
 	if err != nil {
 		return err
