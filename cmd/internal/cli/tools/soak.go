@@ -110,6 +110,9 @@ func soakCommand(out *cli.Output) *cobra.Command {
 	flags.IntVar(&config.PreviousNodes, "previous-nodes", 0, "servers that run the program of --previous all the time, while the others run this one")
 	flags.StringSliceVar(&config.Faults, "faults", nil, "`NAMES` of the faults to make, with commas between them, or all")
 	flags.StringVar(&config.Dir, "dir", "", "`DIR` for data and logs (default: a temporary one, which is deleted if the test succeeds)")
+	flags.StringArrayVar(&config.Mirrors, "mirror", nil, "with --whole, a `PROGRAM` that prints the updates of a mirror")
+	flags.StringVar(&config.MirrorFrontend, "mirror-frontend", "", "with --whole, a frontend's `PROGRAM` that does so")
+	flags.Lookup("mirror").Hidden, flags.Lookup("mirror-frontend").Hidden = true, true // only for .ci/mirrors.d/soak
 	return cmd
 }
 

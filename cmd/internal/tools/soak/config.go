@@ -45,6 +45,9 @@ type Config struct {
 	Crowd       int   // with Whole: further sessions, which must outlive kills and restarts
 	WriteRate   int   // writes a second of the whole crowd
 
+	Mirrors        []string // with Whole: programs with a further mirror of the bank; see DESIGN.md
+	MirrorFrontend string   // with Whole: the absolute path of a frontend with a further mirror
+
 	RoundTrip time.Duration // that the relay adds between the servers
 
 	Processors float64 // that each server may use with its frontends; 0 for no limit
@@ -107,6 +110,8 @@ func (c *Config) checkWhole() error {
 	switch {
 	case !c.Whole && c.MemoryLimit != 0:
 		return errors.New("--memory-limit needs --whole")
+	case !c.Whole && (len(c.Mirrors) > 0 || c.MirrorFrontend != ""):
+		return errors.New("--mirror and --mirror-frontend need --whole")
 	case !c.Whole:
 		return nil
 	case runtime.GOOS != "linux":

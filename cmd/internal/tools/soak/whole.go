@@ -31,6 +31,10 @@ const pluginEntry = `frontends:
   - {name: soak, command: %q, args: [frontend, soak], config: {listen: %q}, grant: ["read:/**", "write:/**", "feed:/**"]}
 `
 
+// mirrorFrontendEntry follows pluginEntry.
+const mirrorFrontendEntry = `  - {name: mirror, command: %q, config: {listen: %q}, grant: ["feed:/**"]}
+`
+
 // newWhole writes the files of all nodes, and puts their names into the member list. The caller stops its memory guard.
 func newWhole(c *cluster) (*whole, error) {
 	in, err := install(c)
@@ -43,12 +47,18 @@ func newWhole(c *cluster) (*whole, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := in.deploy(n, "koanf.yaml", fmt.Appendf(nil, pluginEntry, c.cfg.Binary, plugin)); err != nil {
+		server := teams.Server{ID: n.ID, ZooKeeper: n.ZooKeeper, Etcd: n.Etcd, HTTP: n.HTTP, NATS: n.NATS, Plugin: plugin}
+		entries := fmt.Appendf(nil, pluginEntry, c.cfg.Binary, plugin)
+		if c.cfg.MirrorFrontend != "" {
+			server.MirrorFrontend, err = n.ReserveAddress()
+			entries = fmt.Appendf(entries, mirrorFrontendEntry, c.cfg.MirrorFrontend, server.MirrorFrontend)
+		}
+		if err := errors.Join(err, in.deploy(n, "koanf.yaml", entries)); err != nil {
 			return nil, err
 		}
 		_, port, _ := net.SplitHostPort(n.Advertised) // the address is valid
 		n.Advertised, n.AdminTLS = net.JoinHostPort(n.hostName(), port), in.tls.Load
-		w.servers = append(w.servers, teams.Server{ID: n.ID, ZooKeeper: n.ZooKeeper, Etcd: n.Etcd, HTTP: n.HTTP, NATS: n.NATS, Plugin: plugin})
+		w.servers = append(w.servers, server)
 	}
 	if err := setMachines(w.healthy, c.all()...); err != nil {
 		return nil, err
@@ -101,6 +111,7 @@ func (w *whole) setUp(ctx context.Context, c *cluster) error {
 		return err
 	}
 	w.teams, err = teams.SetUp(teams.Config{Servers: w.servers[:len(c.nodes)], TLS: w.tls.Load, Dir: c.cfg.Dir, Grove: w.administer,
+		NATSLogin: w.natsLogin, CAFile: c.nodes[0].file("ca.pem"), Mirrors: c.cfg.Mirrors,
 		BulkNodes: int(c.cfg.MemoryLimit / bytesPerBulkNode), BulkInStreams: c.cfg.MemoryLimit >= busyStreamsLimit, Report: &w.report})
 	return err
 }

@@ -26,7 +26,7 @@ var wholeChecks = []struct {
 	{teams.Streams, "writes reached a consumer after it had missed one without a gap", true},
 	{teams.Places, "writes reached a consumer that had acknowledged them or later ones", true},
 	{teams.Rules, "writes and values evaded the module, the defaults or a quota", true},
-	{teams.Sums, "updates of mirrors had another sum than the rule allows", true},
+	{teams.Sums, "updates of mirrors had another sum than the rule allows, or never came", true},
 	{teams.Logins, "ended passwords and tokens could still write", false},
 	{teams.Restores, "checks of a second restore found numbers or a member of the first", false},
 	{teams.Digests, "comparisons found members with different data", false},

@@ -1,11 +1,16 @@
 package teams
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -14,31 +19,41 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/mirror"
 	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
 )
 
-// The bank is a space whose nodes have amounts. A rule keeps their sum constant.
+// The bank is a subtree whose nodes have amounts. A rule keeps their sum constant. The shared stream has no spaces, so
+// the bank is public.
 const (
 	bankRoot  = "/bank"
 	bankNodes = 32
 	bankSum   = 100 * bankNodes
 )
 
-// BankPaths is the pattern for the nodes of the bank, which NATS must publish.
-const BankPaths = bankRoot + "/*"
+// A large transfer also writes the bank's root many times. A mirror fetches 500 messages of the shared stream at once, and
+// a reply to an account has at most 1 MiB, in which these bytes take a third more.
+const (
+	largeEvery    = 50 // transfers of a writer
+	paddingWrites = 600
+	paddingBytes  = 1400
+)
+
+// BankPaths has the patterns for the nodes of the bank, which NATS must publish.
+const BankPaths = bankRoot + "," + bankRoot + "/*"
 
 func bankNode(i int) string { return fmt.Sprint(bankRoot, "/", i) }
 
-// addBank makes the bank's account, space, nodes and rule.
+// addBank makes the bank's account, nodes and rule.
 func (ts *Teams) addBank() error {
 	t := &team{all: ts, name: "bank"}
 	ts.bank = t
 	if err := t.addAccount(); err != nil {
 		return err
 	}
-	if err := ts.run(command{"space", "add", t.name, bankRoot}, command{"setacl", bankRoot, OpenACL}, t.grant()); err != nil {
+	if err := ts.run(command{"create", "--acl", OpenACL, bankRoot}); err != nil {
 		return err
 	}
 	ops := make([]sdk.Op, bankNodes)
@@ -57,32 +72,66 @@ func (ts *Teams) addBank() error {
 	if err != nil {
 		return err
 	}
-	return ts.run(t.asOwner("validator", "install", "bank:sum", "--path", bankRoot+"/*", "--format", "json",
-		"--cel", fmt.Sprint("after.children(parent).map(p, int(after.text(p))).sum() == ", bankSum)))
+	return ts.run(command{"validator", "install", "sum", "--path", bankRoot + "/*", "--format", "json",
+		"--cel", fmt.Sprint("after.children(parent).map(p, int(after.text(p))).sum() == ", bankSum)})
 }
 
 // startBank starts two writers, and a mirror for each source.
 func (ts *Teams) startBank(ctx context.Context, clients *sync.WaitGroup) {
-	start := func(role string, p protocol, use func(*user, context.Context, conn) error) {
+	add := func(role string, p protocol) *user {
 		u := &user{team: ts.bank, role: role, protocol: p}
 		ts.users = append(ts.users, u)
+		return u
+	}
+	start := func(role string, p protocol, use func(*user, context.Context, conn) error) {
+		u := add(role, p)
 		clients.Go(func() { u.run(ctx, func(ctx context.Context, c conn) error { return use(u, ctx, c) }) })
 	}
 	zooKeeper := protocol{"zookeeper", openZooKeeper}
 	start("first writer", zooKeeper, (*user).moveAmounts)
 	start("second writer", zooKeeper, (*user).moveAmounts)
-	for _, p := range []protocol{zooKeeper, {"nats", ts.openMovingNATS}, {"plugin", openPlugin}} {
+	sources := []protocol{zooKeeper, {"nats", ts.openMovingNATS}, {"shared stream's", ts.openSharedStream}, {"plugin", openPlugin}}
+	if ts.Servers[0].MirrorFrontend != "" {
+		sources = append(sources, protocol{"second plugin's", openMirrorFrontend})
+	}
+	for _, p := range sources {
 		start("mirror", p, (*user).checkSums)
 	}
+	for _, program := range ts.Mirrors {
+		for name, l := range map[string]login{"account's": ts.bank.login(withPassword), "shared stream's": ts.withoutAccount(login{})} {
+			u := add("mirror "+filepath.Base(program), protocol{name: name})
+			u.server = "any member"
+			clients.Go(func() { u.checkProgram(ctx, program, l) })
+		}
+	}
+}
+
+func (ts *Teams) withoutAccount(l login) login {
+	l.user, l.secret = ts.NATSLogin()
+	return l
+}
+
+func (ts *Teams) openSharedStream(ctx context.Context, l login) (conn, error) {
+	return ts.openMovingNATS(ctx, ts.withoutAccount(l))
+}
+
+func openMirrorFrontend(ctx context.Context, l login) (conn, error) {
+	l.server.Plugin = l.server.MirrorFrontend
+	return openPlugin(ctx, l)
+}
+
+// natsAddresses returns the addresses of all servers, with commas between them.
+func (ts *Teams) natsAddresses() string {
+	var addresses []string
+	for _, server := range ts.Servers {
+		addresses = append(addresses, server.NATS)
+	}
+	return strings.Join(addresses, ",")
 }
 
 // openMovingNATS opens a connection that moves to another server, so that a mirror continues there without a snapshot.
 func (ts *Teams) openMovingNATS(_ context.Context, l login) (conn, error) {
-	var urls []string
-	for _, server := range ts.Servers {
-		urls = append(urls, server.NATS)
-	}
-	nc, err := nats.Connect(strings.Join(urls, ","), nats.Secure(l.withoutCertificate()), nats.UserInfo(l.user, l.secret),
+	nc, err := nats.Connect(ts.natsAddresses(), nats.Secure(l.withoutCertificate()), nats.UserInfo(l.user, l.secret),
 		nats.IgnoreDiscoveredServers(), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 	return &natsConn{Conn: nc}, err
 }
@@ -90,7 +139,8 @@ func (ts *Teams) openMovingNATS(_ context.Context, l login) (conn, error) {
 // moveAmounts repeats a transfer until a request fails.
 func (u *user) moveAmounts(ctx context.Context, c conn) (err error) {
 	for err == nil && sleep.For(ctx, rand.N(writeEvery)) {
-		if err = transfer(ctx, c.(zooKeeperConn)); err == nil {
+		if err = transfer(ctx, c.(zooKeeperConn), u.successes.Load()%largeEvery == largeEvery/2); err == nil {
+			u.team.all.transferred.Store(c.(zooKeeperConn).LastZxid())
 			u.successes.Add(1)
 		} else if errors.Is(err, sdk.CodeBadArguments) { // the rule has refused it
 			err = nil
@@ -100,7 +150,7 @@ func (u *user) moveAmounts(ctx context.Context, c conn) (err error) {
 }
 
 // transfer moves an amount from one node to seven others. It checks no versions, so only the rule stops a lost update.
-func transfer(ctx context.Context, c zooKeeperConn) error {
+func transfer(ctx context.Context, c zooKeeperConn, large bool) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var ops []sdk.Op
@@ -113,8 +163,60 @@ func transfer(ctx context.Context, c zooKeeperConn) error {
 		amount, _ := strconv.Atoi(string(data)) // the rule accepts only numbers
 		ops = append(ops, sdk.Op{Kind: sdk.OpPut, Path: bankNode(node), Data: fmt.Append(nil, amount+changes[i])})
 	}
+	if large { // the sum is wrong during the padding
+		padding := sdk.Op{Kind: sdk.OpPut, Path: bankRoot, Data: bytes.Repeat([]byte{0xff}, paddingBytes)}
+		ops = slices.Insert(ops, 1, slices.Repeat([]sdk.Op{padding}, paddingWrites)...)
+	}
 	_, err := c.Multi(ctx, ops...)
 	return err
+}
+
+// checkSum checks an update of a mirror. A mirror works if it follows the changes, and has caught up with the writers.
+func (u *user) checkSum(update mirror.Update) {
+	if sum, nodes := sumOf(update.Nodes); nodes > 0 { // a member that is behind may not have the nodes yet
+		u.note(Sums, sum == bankSum && nodes == bankNodes, "has the sum %d in %d nodes at zxid %d", sum, nodes, update.Zxid)
+		if !update.Fresh && update.Zxid >= u.team.all.awaited.Load() {
+			u.successes.Add(1)
+		}
+	}
+}
+
+// checkProgram runs a program of Config.Mirrors until ctx ends. The program must outlast all faults.
+func (u *user) checkProgram(ctx context.Context, program string, l login) {
+	err := u.readProgram(ctx, program, l)
+	u.lastError.Store(err.Error())
+	if sleep.For(ctx, time.Second) { // an interrupt from the terminal may reach the program first
+		u.note(Sums, false, "has ended: %v", err)
+	}
+}
+
+// readProgram checks each update that a program prints, and returns why its output has ended.
+func (u *user) readProgram(ctx context.Context, program string, l login) error {
+	ts := u.team.all
+	log, err := os.Create(filepath.Join(ts.Dir, filepath.Base(program)+"-"+l.user+".log"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	u.lastError.Store("see " + log.Name())
+	cmd := exec.CommandContext(ctx, program, bankRoot, ts.natsAddresses(), ts.CAFile)
+	cmd.Stdin, cmd.Stderr = strings.NewReader(l.user+":"+l.secret), log
+	output, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	process, err := testcluster.StartProcess(cmd)
+	if err != nil {
+		return err
+	}
+	defer process.Kill()
+	for lines := json.NewDecoder(output); ; {
+		var update mirror.Update
+		if err := lines.Decode(&update); err != nil {
+			return fmt.Errorf("%w; see %s", err, log.Name())
+		}
+		u.checkSum(update)
+	}
 }
 
 // checkSums checks each update of a mirror, until the mirror fails or nothing comes.
@@ -125,10 +227,7 @@ func (u *user) checkSums(ctx context.Context, c conn) error {
 	defer silence.Stop()
 	check := func(update mirror.Update) error {
 		silence.Reset(callTimeout)
-		if sum, nodes := sumOf(update.Nodes); nodes > 0 { // a member that is behind may not have the nodes yet
-			u.note(Sums, sum == bankSum && nodes == bankNodes, "has the sum %d in %d nodes at zxid %d", sum, nodes, update.Zxid)
-			u.successes.Add(1)
-		}
+		u.checkSum(update)
 		return nil
 	}
 	var source mirror.Source
@@ -157,8 +256,9 @@ func sumOf(copied map[string][]byte) (sum, nodes int) {
 	return sum, nodes
 }
 
-// mirroredState is what the plugin tells of an update of its mirror.
+// mirroredState has the fields of a mirror.Update that a plugin or a program sends.
 type mirroredState struct {
+	Fresh bool
 	Zxid  int64
 	Nodes map[string][]byte
 }
@@ -166,12 +266,12 @@ type mirroredState struct {
 // mirror lets the plugin keep a copy, and passes each of its updates to use.
 func (c *pluginConn) mirror(ctx context.Context, root string, use func(mirror.Update) error) error {
 	for data, err := c.call(ctx, pluginRequest{Verb: "mirror", Path: root}); ; data, err = c.receive(ctx) {
-		var state mirroredState
+		var update mirror.Update
 		if err == nil {
-			err = json.Unmarshal(data, &state)
+			err = json.Unmarshal(data, &update)
 		}
 		if err == nil {
-			err = use(mirror.Update{Zxid: state.Zxid, Nodes: state.Nodes})
+			err = use(update)
 		}
 		if err != nil {
 			return err

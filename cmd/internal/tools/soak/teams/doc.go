@@ -6,7 +6,7 @@
 //	writer    writes one node through one protocol, reads it back, and tries to read the nodes of other teams
 //	watcher   watches the node of another protocol's writer, and must not fall silent
 //	consumer  reads the writes of a writer from a stream of its team, and must keep its place
-//	bank      a further space, whose writers move amounts between nodes, and whose mirrors check the sum
+//	bank      a public subtree, whose writers move amounts between nodes, and whose mirrors check the sum
 //	refusal   the errors that a forbidden request must get
 //	Report    what the clients have found
 //	Plugin    the frontend that the servers run for the teams

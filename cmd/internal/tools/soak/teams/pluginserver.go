@@ -96,7 +96,7 @@ func (c *pluginClient) answer(ctx context.Context, tree *sdk.ReopeningCaller, re
 		return c.follow(ctx, request.Path)
 	case "mirror":
 		return mirror.Keep(ctx, mirror.HostAs(c.host, c.who), request.Path, func(u mirror.Update) error {
-			return c.reply(json.Marshal(mirroredState{u.Zxid, u.Nodes}))
+			return c.reply(json.Marshal(mirroredState{u.Fresh, u.Zxid, u.Nodes}))
 		})
 	}
 	return fmt.Errorf("%q is no request", request.Verb)

@@ -11,7 +11,7 @@ import (
 const callTimeout = 10 * time.Second
 
 // Server has the addresses of one server.
-type Server struct{ ID, ZooKeeper, Etcd, HTTP, NATS, Plugin string }
+type Server struct{ ID, ZooKeeper, Etcd, HTTP, NATS, Plugin, MirrorFrontend string }
 
 // login is what a client needs to connect.
 type login struct {

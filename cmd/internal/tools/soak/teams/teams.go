@@ -30,6 +30,10 @@ type Config struct {
 	BulkInStreams bool               // the streams of a team have its whole space, and not only its values
 	Report        *Report
 
+	NATSLogin func() (user, password string) // without an account, for the shared stream
+	CAFile    string                         // has the present authorities
+	Mirrors   []string                       // programs that print the updates of a mirror; see the soak's DESIGN.md
+
 	// Grove runs a command as the administrator until it has succeeded, and returns its output.
 	Grove func(args ...string) (string, error)
 }
@@ -40,10 +44,13 @@ type Teams struct {
 	Gaps atomic.Int64 // that consumers have got after their first write
 
 	teams   []*team
-	bank    *team // no fault replaces its account or space
+	bank    *team // no fault replaces its account
 	users   []*user
 	stopped func() bool // reports whether the clients have been stopped; Start sets it
 	turn    int         // chooses the team of the next fault
+
+	transferred atomic.Int64 // the zxid of a recent transfer of the bank
+	awaited     atomic.Int64 // the zxid that its mirrors must reach
 }
 
 // command has the arguments of grove.
@@ -123,9 +130,10 @@ func (ts *Teams) startConsumers(ctx context.Context, clients *sync.WaitGroup, of
 	}
 }
 
-// AwaitProgress waits until every writer has written again, every watcher has heard of a write, and every consumer has
-// caught up. It returns nil early if ctx ends, the clients are stopped, or a check has failed.
+// AwaitProgress waits until every writer has written again, every watcher has heard of a write, and every consumer and
+// mirror has caught up. It returns nil early if ctx ends, the clients are stopped, or a check has failed.
 func (ts *Teams) AwaitProgress(ctx context.Context) error {
+	ts.awaited.Store(ts.transferred.Load())
 	before := make([]int64, len(ts.users))
 	for i, u := range ts.users {
 		before[i] = u.successes.Load()
