@@ -16,14 +16,15 @@ import (
 // OrderSummary says in which order a NATS subscriber has received the changes.
 type OrderSummary struct {
 	Messages int64
-	Back     int64  // of them with a zxid that was not above all earlier ones
+	Back     int64  // of them that did not come after all earlier changes
 	Example  string `json:",omitempty"`
 }
 
-// rising checks that the zxids of a subscriber rise. It is for transactions of one change. Any goroutine may use it.
+// rising checks that the zxids of a subscriber rise, and the indexes within a transaction. Any goroutine may use it.
 type rising struct {
 	mu     sync.Mutex // guards what follows
 	last   int64
+	index  int // the highest one in the transaction last
 	counts OrderSummary
 }
 
@@ -33,13 +34,16 @@ func (r *rising) see(header nats.Header) {
 		return
 	}
 	zxid, _ := strconv.ParseInt(header.Get("Grove-Zxid"), 10, 64) // an unreadable one goes back
+	index, _ := strconv.Atoi(header.Get("Grove-Idx"))
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.counts.Messages++; zxid <= r.last {
+	r.counts.Messages++
+	if zxid < r.last || zxid == r.last && index <= r.index {
 		r.counts.Back++
 		r.counts.Example = cmp.Or(r.counts.Example, fmt.Sprintf("zxid %#x came after %#x", zxid, r.last))
+		return
 	}
-	r.last = max(r.last, zxid)
+	r.last, r.index = zxid, index
 }
 
 func (r *rising) summary() *OrderSummary {

@@ -53,3 +53,16 @@ func TestStreamIsReadToTheLastChange(t *testing.T) {
 		}
 	}
 }
+
+func TestTheChangesOfATransactionMustRiseToo(t *testing.T) {
+	var r rising
+	for _, step := range []struct {
+		zxid, index string
+		back        int64
+	}{{"5", "0", 0}, {"5", "1", 0}, {"5", "1", 1}, {"5", "0", 2}, {"4", "7", 3}, {"5", "2", 3}, {"6", "0", 3}} {
+		r.see(nats.Header{"Grove-Kind": {"changed"}, "Grove-Zxid": {step.zxid}, "Grove-Idx": {step.index}})
+		if got := r.summary().Back; got != step.back {
+			t.Errorf("%+v: %d changes went back", step, got)
+		}
+	}
+}
