@@ -158,6 +158,11 @@ func (r *feedReader) locate(s *fsm.State) (place changelog.Place, err error) {
 		if err := r.rights.check(s); err != nil {
 			return place, err
 		}
+	} else if r.whole != "" && r.login != nil && !sdk.IsSuper(r.login.who) {
+		removal := s.Accounts.RemovalAfter(r.whole, r.last) // it hides the earlier changes, even if the space has come back
+		if removal > 0 {
+			return place, &sdk.CompactedError{Floor: removal}
+		}
 	}
 	begin, replaced := s.Feed.Replaced(r.last)
 	lacksFacts := (r.login != nil || !r.plain) && r.last < s.AppliedAfter() // a snapshot has no ACLs and no details

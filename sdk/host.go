@@ -61,7 +61,7 @@ type Following struct {
 
 	// WholeBelow is the root of a subtree that the reader mirrors. A later ACL can hide a change in it that the reader could
 	// read at the time. A feed of [IdentityReader.FollowAs] then ends with a *CompactedError, instead of giving the rest of that
-	// transaction. Servers up to 0.8.0 ignore this field.
+	// transaction. It also ends if a space there was removed later. Servers up to 0.8.0 ignore this field.
 	WholeBelow string
 }
 

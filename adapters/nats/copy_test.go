@@ -474,3 +474,29 @@ func TestCopyAsksOnlyTheLeaderForTheEndOfATransaction(t *testing.T) {
 		}
 	})
 }
+
+// The removal of a space hides its earlier changes. The copy's digest does not show a space that has come back.
+func TestCopyThatIsBehindARemovedSpaceGetsAGap(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		o.write("/red/a", "1")
+		ann, ben := o.connect("ann"), o.connect("ben")
+		request, other := continuation(t, ann, "/red"), continuation(t, ben, "/blue")
+		o.write("/red/a", "2")
+		o.do(access.Request{Do: access.RemoveSpace, Name: "red", Force: true})
+		o.do(access.Request{Do: access.AddSpace, Name: "red", Path: "/red"})
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"red.owner"}})
+		fresh := continuation(t, o.connect("ann"), "/red")
+		o.write("/red/b", "3")
+		o.write("/blue/b", "3")
+		if p := follow(t, o.connect("ann"), "%s}", request); len(p.Messages) != 1 || p.Messages[0].Subject != "grove.gap" {
+			t.Errorf("the copy gets %q", p.lines())
+		}
+		if got := follow(t, o.connect("ann"), "%s}", fresh).lines(); !slices.Equal(got, []string{"grove.created.red.b=3"}) {
+			t.Errorf("after a new snapshot, the copy gets %q", got)
+		}
+		if got := follow(t, o.connect("ben"), "%s}", other).lines(); !slices.Equal(got, []string{"grove.created.blue.b=3"}) {
+			t.Errorf("the copy of another team gets %q", got)
+		}
+	})
+}

@@ -96,6 +96,19 @@ func (t *Table) LastRemoval(path string) int64 {
 	return 0
 }
 
+// RemovalAfter returns the latest zxid after another that has removed a space at, above or below a path, or 0.
+func (t *Table) RemovalAfter(path string, after int64) int64 {
+	for _, f := range slices.Backward(t.spaces.former) {
+		if f.Until <= after {
+			break
+		}
+		if sdk.Below(path, f.Path) || sdk.Below(f.Path, path) {
+			return f.Until
+		}
+	}
+	return 0
+}
+
 // FormerFloor returns the zxid after which WasInSpace is sure to know all removed spaces.
 func (t *Table) FormerFloor() int64 {
 	if len(t.spaces.former) < access.MaxSpaces {
