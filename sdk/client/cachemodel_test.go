@@ -273,3 +273,61 @@ func TestCacheShowsSingleWritesInOrderAndKeepsUp(t *testing.T) {
 		})
 	}
 }
+
+// The server's list of changed nodes has no hidden nodes, and an EventLost names a whole subtree. Neither may stall a cache.
+func TestCacheKeepsUpWithSteadyChangesOfACLs(t *testing.T) {
+	open, hidden := sdk.OpenACL(), []sdk.ACL{{Perms: sdk.PermAll &^ sdk.PermRead, Identity: sdk.OpenACL()[0].Identity}}
+	create := func(path string, acl []sdk.ACL) sdk.Op { return sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: acl} }
+	setACL := func(path string, acl []sdk.ACL) sdk.Op {
+		return sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: acl, Version: sdk.AnyVersion}
+	}
+	for name, load := range map[string]func(path string) []sdk.Op{
+		"a new node is hidden":   func(p string) []sdk.Op { return []sdk.Op{create(p, open), setACL(p, hidden)} },
+		"a new node is revealed": func(p string) []sdk.Op { return []sdk.Op{create(p, hidden), setACL(p, open)} },
+		"a parent gets an ACL":   func(p string) []sdk.Op { return []sdk.Op{create(p, open), create(p+"/x", open), setACL(p, open)} },
+		"a node lives shortly":   func(p string) []sdk.Op { return []sdk.Op{create(p, open), setACL(p, open), dropOp(p)} },
+		"below a hidden parent":  func(p string) []sdk.Op { return []sdk.Op{create(p, hidden), create(p+"/x", open), dropOp(p + "/x")} },
+		"a hidden parent's child": func(p string) []sdk.Op {
+			return []sdk.Op{create(p, hidden), create(p+"/x", open), setACL(p+"/x", hidden), setACL(p, open)}
+		},
+		"an older child is hidden": func(p string) []sdk.Op { // the cache may wait for the end of each burst
+			ops := []sdk.Op{create(p, hidden), create(p+"/x", open)}
+			if number, _ := strconv.Atoi(p[len("/a/"):]); number%80 >= 60 {
+				ops = append(ops, setACL(fmt.Sprint("/a/", number-60, "/x"), hidden))
+			}
+			return ops
+		},
+	} {
+		story := func(o *outages) {
+			o.write(putOp("/a", ""))
+			k := o.cache("/a")
+			o.tamper.Store(new(func(b []byte) []byte { wait(5500 * time.Microsecond); return b }))
+			readable := map[string]string{"/a": ""}
+			had, seen := map[string]bool{fmt.Sprint(readable): true}, map[string]bool{}
+			for number := range 250 {
+				for _, op := range append(load(fmt.Sprint("/a/", number)), sdk.Op{Kind: sdk.OpPut, Path: "/a", Data: fmt.Append(nil, number)}) {
+					_, err := o.writer.Do(o.Context(), op)
+					o.check(err)
+					readable[op.Path] = string(op.Data)
+					if op.Kind == sdk.OpDelete || slices.Equal(op.ACL, hidden) {
+						delete(readable, op.Path)
+					}
+					had[fmt.Sprint(readable)] = true
+					wait(time.Millisecond)
+					shown := fmt.Sprint(contents(k.Snapshot()))
+					if seen[shown] = true; !had[shown] {
+						o.Fatalf("the nodes have never had the state %s", shown)
+					}
+				}
+			}
+			if len(seen) < 4 {
+				o.Errorf("the cache has shown only %d states", len(seen))
+			}
+			o.check(k.Sync(o.Context()))
+			if got := contents(k.Snapshot()); !maps.Equal(got, readable) {
+				o.Errorf("the cache ends with %v", got)
+			}
+		}
+		t.Run(name, func(t *testing.T) { withOutages(t, story) })
+	}
+}

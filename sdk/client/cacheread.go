@@ -125,10 +125,17 @@ func (s *cacheStep) readChanged(ctx context.Context) error {
 		return err
 	}
 	results := reply.Result.Multi
-	if len(results) < 2 || len(results) != 1+len(results[0].Children) {
+	if len(results) == 0 || results[0].Code != sdk.OK || len(results) != 1+len(results[0].Children) {
 		return nil
 	}
-	return s.noteResults(results[0].Children, results[1:], reply.Zxid)
+	err = s.noteResults(results[0].Children, results[1:], reply.Zxid)
+	for _, e := range s.pending { // the server leaves out a node that is hidden, or deleted below a hidden node
+		inList := e.Zxid > 0 && e.Zxid <= reply.Zxid && e.Path != s.cache.root && !watchext.IsSystem(e.Path)
+		if inList && s.read[e.Path].upTo < reply.Zxid {
+			s.read[e.Path] = reading{unlisted: reply.Zxid}
+		}
+	}
+	return err
 }
 
 // readBusy reads nodes at one moment, together with those of the earlier rounds, which the writers are likely to change

@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"iter"
+	"maps"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -35,7 +37,8 @@ type reading struct {
 	node *Node // nil if it is gone, or the client may not read it
 	upTo int64 // it shows at least the changes up to this zxid
 
-	refused bool // the client may not read it, but perhaps nodes below it
+	refused  bool  // the client may not read it, but perhaps nodes below it
+	unlisted int64 // readChanged has left it out at this zxid; its events stay pending, so that a read confirms that
 }
 
 // isLeafSince reports whether the node is older than a zxid, and has never had a child. Its reading then covers its subtree.
@@ -93,7 +96,7 @@ func (s *cacheStep) settle(round int) bool {
 		r := s.read[e.Path]
 		return e.Zxid > 0 && e.Zxid <= r.upTo && (e.Kind != EventLost || r.isLeafSince(e.Zxid))
 	})
-	extended := s.cache.client.memory.continuity.extended()
+	extended, stale := s.cache.client.memory.continuity.extended(), s.staleTrees()
 	return !slices.ContainsFunc(s.pending, func(e sdk.Event) bool {
 		switch {
 		case e.Zxid > s.horizon:
@@ -102,7 +105,40 @@ func (s *cacheStep) settle(round int) bool {
 			return true
 		case e.Zxid <= 0:
 			return e.Kind == EventLost
+		case extended && !watchext.IsSystem(e.Path):
+			return e.Zxid > max(s.read[e.Path].upTo, s.read[e.Path].unlisted) || e.Kind == EventLost && stale[e.Path]
 		}
-		return extended && !watchext.IsSystem(e.Path) || s.sizes[e.Zxid] > 1 && round <= multiRounds
+		return s.sizes[e.Zxid] > 1 && round <= multiRounds
 	})
+}
+
+// staleTrees returns the paths of pending changes of ACLs below which the step may have a node that is hidden by now.
+//
+// The EventLost of such a change names its node, or an ancestor that is hidden too. If that ancestor is readable again, it
+// has a second event. Only the root also gets the events of other paths.
+func (s *cacheStep) staleTrees() map[string]bool {
+	changed, seen, stale := map[string]int64{}, map[string]bool{}, map[string]bool{}
+	for _, e := range s.pending {
+		if e.Kind != EventLost || e.Zxid > s.horizon {
+			continue
+		}
+		if node := s.read[e.Path].node; node == nil || node.Stat.Czxid >= e.Zxid || seen[e.Path] || e.Path == s.cache.root {
+			changed[e.Path] = e.Zxid
+		}
+		seen[e.Path] = true
+	}
+	if len(changed) == 0 {
+		return nil
+	}
+	for _, paths := range []iter.Seq[string]{maps.Keys(s.read), maps.Keys(s.cache.nodes)} {
+		for path := range paths {
+			r, read := s.read[path]
+			for ; path != "" && (!read || r.node != nil); path, _ = sdk.SplitPath(path) {
+				if r.upTo < changed[path] {
+					stale[path] = true
+				}
+			}
+		}
+	}
+	return stale
 }
