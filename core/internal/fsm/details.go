@@ -16,6 +16,8 @@ const (
 	maxPrevious = 8 << 20
 	// previousOverhead is counted for each change, so that the limit also holds for a million nodes without data.
 	previousOverhead = 32
+	// sharedPrevious is the size of a block of the tree. Larger data has its memory to itself, so the feed needs no copy.
+	sharedPrevious = 64 << 10
 )
 
 // details supplies the feed with the writer and the previous data of one transaction; see feed.Limits.Details. They depend
@@ -49,6 +51,9 @@ func (d *details) previous(e *tree.Effect) *sdk.Previous {
 		return nil
 	default:
 		d.room -= size
+	}
+	if len(e.Before.Data) > sharedPrevious {
+		return &sdk.Previous{Data: e.Before.Data}
 	}
 	return &sdk.Previous{Data: bytes.Clone(e.Before.Data)} // the original would keep a whole block of the tree alive
 }

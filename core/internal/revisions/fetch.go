@@ -44,7 +44,7 @@ func (k *Archive) Answer(ctx context.Context, request []byte) ([]byte, error) {
 	if err != nil {
 		return []byte(answerLater), nil
 	}
-	stored, err := seal(head, p.content, nil, new([]byte))
+	stored, err := seal(head, p.content, nil, new(buffers))
 	if err != nil {
 		return []byte(answerLater), nil
 	}

@@ -47,17 +47,20 @@ func parseName(name string) (h header, ok bool) {
 	return h, err == nil && h.name() == name
 }
 
-// seal returns the bytes of a block's file. It compresses into room, which it may grow.
-func seal(h header, content []byte, cipher disk.Cipher, room *[]byte) (_ []byte, err error) {
-	b := []byte(fileStart)
+// buffers holds the memory that seal reuses.
+type buffers struct{ compressed, stored []byte }
+
+// seal returns the bytes of a block's file. It uses the memory of room, which it may grow.
+func seal(h header, content []byte, cipher disk.Cipher, room *buffers) (_ []byte, err error) {
+	b := append(room.stored[:0], fileStart...)
 	for _, n := range h.numbers() {
 		b = binary.BigEndian.AppendUint64(b, uint64(*n))
 	}
-	*room, err = blockfiles.Compress(*room, content)
+	room.compressed, err = blockfiles.Compress(room.compressed, content)
 	if err != nil {
 		return nil, err
 	}
-	sealed, checksum, err := blockfiles.Seal(*room, b, cipher)
+	sealed, checksum, err := blockfiles.Seal(room.compressed, b, cipher)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +68,8 @@ func seal(h header, content []byte, cipher disk.Cipher, room *[]byte) (_ []byte,
 	if err != nil {
 		return nil, err
 	}
-	return append(b, sealed...), nil
+	room.stored = append(b, sealed...)
+	return room.stored, nil
 }
 
 var errBlank = errors.New("it is empty, or begins with zeros")

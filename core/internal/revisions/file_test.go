@@ -22,7 +22,7 @@ func TestFormatIsThatOfTheRelease(t *testing.T) {
 
 	for name, keys := range map[string]ciphertest.Keys{"clear": {""}, "encrypted": {"first"}} {
 		released, _ := os.ReadFile("testdata/0.4.0-" + name)
-		written, err := seal(head, want.content, keys, new([]byte))
+		written, err := seal(head, want.content, keys, new(buffers))
 		if err != nil || len(written) != len(released) || name == "clear" && !bytes.Equal(written, released) {
 			t.Errorf("this version writes\n% x\nand the release\n% x\n%v", written, released, err)
 		}
@@ -35,7 +35,7 @@ func TestFormatIsThatOfTheRelease(t *testing.T) {
 }
 
 func TestKeyWhoseIDDoesNotFitSealsNothing(t *testing.T) {
-	if file, err := seal(header{}, nil, ciphertest.Keys{strings.Repeat("k", 256)}, new([]byte)); err == nil {
+	if file, err := seal(header{}, nil, ciphertest.Keys{strings.Repeat("k", 256)}, new(buffers)); err == nil {
 		t.Errorf("the file has %d bytes", len(file))
 	}
 }

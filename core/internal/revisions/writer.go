@@ -24,9 +24,9 @@ const (
 // writer writes and deletes the files. It belongs to the goroutine that has taken it from Archive.writer.
 type writer struct {
 	*Archive
-	compressed []byte // a buffer
-	room       int64  // the bytes that the disk has for the files
-	warned     time.Time
+	buffers buffers
+	room    int64 // the bytes that the disk has for the files
+	warned  time.Time
 }
 
 // Run writes, indexes and checks the files until ctx ends.
@@ -162,9 +162,9 @@ func (k *Archive) share(b *block, p *page) {
 
 // store writes the file of a block, and returns its size.
 func (w *writer) store(h header, content []byte) (int64, error) {
-	stored, err := seal(h, content, w.folder.Cipher, &w.compressed)
-	if cap(w.compressed) > 2*maxBlock {
-		w.compressed = nil
+	stored, err := seal(h, content, w.folder.Cipher, &w.buffers)
+	if cap(w.buffers.compressed) > 2*maxBlock {
+		w.buffers = buffers{}
 	}
 	if err == nil {
 		path := filepath.Join(w.folder.Path, h.name())
