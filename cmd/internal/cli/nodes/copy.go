@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
 	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
@@ -39,7 +40,7 @@ func copyCommand(env *cli.Env) *cobra.Command {
 		if err := cmp.Or(prepareCopy(cmd, env, im, args, *from == ""), hosts.check(cmd, args[1])); err != nil {
 			return err
 		}
-		return withSource(cmd, env, *from, func(source *client.Client) error {
+		return withSource(cmd, env, *from, args, func(source *client.Client) error {
 			im.Copy.Client, im.DryRun = source, im.DryRun || im.NamesOnly
 			return runImport(cmd, env, hosts, im)
 		})
@@ -92,16 +93,21 @@ func addFromProfile(cmd *cobra.Command) *string {
 	return cmd.Flags().String("from-profile", "", "read the first path from the cluster of this profile, a `NAME` or a file")
 }
 
-// withSource calls body with a session of the cluster of --from-profile, or with nil if the profile is "".
-func withSource(cmd *cobra.Command, env *cli.Env, profile string, body func(*client.Client) error) error {
-	if profile == "" && cmd.Flags().Changed("from-profile") { // as with a variable that is not set
+// withSource calls body with a session of the cluster of --from-profile, or with nil if name is "".
+func withSource(cmd *cobra.Command, env *cli.Env, name string, paths []string, body func(*client.Client) error) error {
+	if name == "" && cmd.Flags().Changed("from-profile") { // as with a variable that is not set
 		return cli.UsageError(fmt.Errorf("%s: --from-profile is empty", cmd.Name()))
-	} else if profile == "" {
+	} else if name == "" {
 		return body(nil)
 	}
-	source, err := env.DialProfile(cmd.Context(), profile)
+	p, _ := profile.Choose(name, "") // DialProfile reports the error
+	if p.Serves(env.Conn.Servers) && (sdk.Below(paths[0], paths[1]) || sdk.Below(paths[1], paths[0])) {
+		return cli.Fail(fmt.Errorf("%s: both paths are in one cluster, at %s, and overlap; --profile chooses the cluster of the second path",
+			cmd.Name(), env.Conn.Servers))
+	}
+	source, err := env.DialProfile(cmd.Context(), name)
 	if err != nil { // not wrapped, or it would get advice about the command's own profile
-		return cli.Fail(fmt.Errorf("%s: --from-profile %s: %s", cmd.Name(), profile, cli.Fail(err).Error()))
+		return cli.Fail(fmt.Errorf("%s: --from-profile %s: %s", cmd.Name(), name, cli.Fail(err).Error()))
 	}
 	defer func() { _ = source.Close() }()
 	return body(source)

@@ -230,3 +230,70 @@ func TestUndoRefusesAfterALaterChange(t *testing.T) {
 		c.run("import DIR /c", 0, "would also revert another client's change of /c/other")
 	})
 }
+
+func TestCopySeesANodeThatReturnsBesideALock(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.create("/a/lock", "", sdk.ModeEphemeral)
+		c.create("/a/x", "old", sdk.ModePersistent)
+		c.create("/a/y", "old", sdk.ModePersistent)
+		c.run("cp -r /a /b", 0, "3 created")
+		awaited := sdk.OpGetChildren2
+		c.server.Intercept("shell", func(kind sdk.OpKind) clienttest.Fault {
+			switch {
+			case kind != awaited:
+			case kind == sdk.OpGetChildren2:
+				awaited = sdk.OpGetNode
+			case kind == sdk.OpGetNode: // the command has listed the node, and has not read it
+				c.remove("/a/x")
+				awaited = sdk.OpMultiRead
+			case kind == sdk.OpMultiRead:
+				c.create("/a/x", "new", sdk.ModePersistent)
+				c.set("/a/y", "new")
+				awaited = sdk.OpMulti
+			}
+			return clienttest.NoFault
+		})
+		c.run("cp -r --delete /a /b", 0, "2 changed, 0 deleted")
+		c.nodes("/b/x", "new", "/b/y", "new")
+	})
+}
+
+// The data of an etcd root says up to which revision its own keys are compacted.
+func TestCopyOfAllKeysLeavesTheCompactionAlone(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		const own, foreign = `{"compacted":1}`, `{"compacted":9000}`
+		for root, data := range map[string]string{"/staging": foreign, "/prod": own, "/hollow": foreign} {
+			c.create(root, data, sdk.ModePersistent)
+			_, err := c.other.Do(c.Context(), sdk.Op{Kind: sdk.OpCountRevisions, Path: root})
+			c.check(err)
+		}
+		c.create("/staging/key", "v", sdk.ModePersistent)
+		c.run("cp -r --delete /staging /prod", 0, "1 created, 0 changed")
+		c.run("diff -r /staging /prod --json", 0, `{"differences":[]}`)
+		c.run("cp -r --delete /hollow /prod", 1, "empty source")
+		c.create("/backup", foreign, sdk.ModePersistent)
+		c.run("cp -r /backup /prod", 0, "warning: /prod is the root of etcd's keys")
+		c.nodes("/prod", own, "/prod/key", "v")
+	})
+}
+
+func TestCopyTellsUsersOfOneNameApart(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.run("create --acl auth::cdrwa /mine hunter2 --auth app:mine", 0, "<nil>")
+		c.run("create --acl digest:app:dGhlaXJzdGhlaXJzdGhlaXJzdGg=:r,auth::cdrwa /theirs --auth app:mine", 0, "<nil>")
+		c.run("cp /mine /theirs --auth app:mine", 1, "new readers at /theirs: digest:app")
+	})
+}
+
+// 'grove login' makes its profile the default, so both sides can be the same cluster by mistake.
+func TestProfileOfTheOwnClusterIsNoOtherCluster(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.create("/a/b/x", "1", sdk.ModePersistent)
+		c.files("own.yaml", "server: "+cli.DefaultServers+"\n", "other.yaml", "server: staging.example\n")
+		for _, line := range []string{"cp -r /a /a", "cp -r --delete /a/b /a", "diff -r /a /a"} {
+			c.run(line+" --from-profile DIR/own.yaml", 1, "both paths are in one cluster")
+		}
+		c.run("cp -r /a /c --from-profile DIR/own.yaml", 0, "3 created")
+		c.run("cp -r /a /a --from-profile DIR/other.yaml", 0, "3 unchanged")
+	})
+}

@@ -45,7 +45,7 @@ func diffCommand(env *cli.Env) *cobra.Command {
 		return err
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return withSource(cmd, env, *profile, func(source *client.Client) error {
+		return withSource(cmd, env, *profile, args, func(source *client.Client) error {
 			return env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 				if len(args) == 2 {
 					return diffTrees(ctx, env.Out, [2]*client.Client{cmp.Or(source, c), c}, args, recursive)

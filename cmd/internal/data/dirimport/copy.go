@@ -41,7 +41,16 @@ func ReadTree(ctx context.Context, c *client.Client, root string, recursive bool
 	if err != nil {
 		return nil, err
 	}
-	return cluster.ReadAtOnce(ctx, root, subtree.Extent{OnlyRoot: !recursive, Limited: true})
+	s, err := cluster.ReadAtOnce(ctx, root, subtree.Extent{OnlyRoot: !recursive, Limited: true})
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range s.Nodes {
+		if n != nil && n.Revision != 0 { // the data of an etcd root is an sdk.KeyRetention, which is valid only there
+			n.Data = nil
+		}
+	}
+	return s, nil
 }
 
 // readOriginals sets the Source of a copy.
@@ -133,7 +142,7 @@ func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid 
 	} else if len(readers.Exposed) > 0 && !cp.AllowNewReaders {
 		return fmt.Errorf("%s; --allow-new-readers accepts that", strings.Join(readers.Exposed[:min(len(readers.Exposed), 5)], "; "))
 	}
-	plan.Notices = slices.Concat(readers.Exposed, readers.Warnings)
+	plan.Notices = slices.Concat(plan.Notices, readers.Exposed, readers.Warnings)
 	plan.notice("ephemeral nodes that are left out", cp.leftOut)
 	plan.notice("nodes that keep a TTL or a kind that their originals do not have", plan.otherKinds)
 	if cp.Move {

@@ -57,6 +57,12 @@ func (p *Plan) compare(n *pair, parent *Change, isTop bool) error {
 		created = p.add(create, n, parent)
 	case n.live.IsTransient():
 		return fmt.Errorf("%s: the node %s is ephemeral, and would disappear with its session or lease", n.source.file, n.path)
+	case n.source.original != nil && n.live.Revision != 0:
+		p.acls[n.path] = n.live.ACL
+		p.Unchanged++
+		if len(n.source.data) > 0 {
+			p.Notices = append(p.Notices, n.path+" is the root of etcd's keys, and keeps its data, which records the compaction")
+		}
 	case n.source.original != nil:
 		p.acls[n.path] = n.live.ACL
 		if differInKind(n.live, n.source.original) {

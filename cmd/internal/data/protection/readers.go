@@ -86,10 +86,11 @@ func isKey(ctx context.Context, c Session, path string) (found bool, err error) 
 	return found, err
 }
 
-// Admits reports whether an ACL lets the identity of an entry read. It compares digest users by their names.
+// Admits reports whether an ACL lets the identity of an entry read. If the server hides a digest, the user's name decides.
 func Admits(acl []sdk.ACL, entry sdk.ACL) bool {
 	return slices.ContainsFunc(acl, func(e sdk.ACL) bool {
-		return e.Perms&sdk.PermRead != 0 && (e.Identity == sdk.Anyone || e.Masked() == entry.Masked())
+		same := e.Identity == entry.Identity || e.Identity == entry.Masked() || e.Masked() == entry.Identity
+		return e.Perms&sdk.PermRead != 0 && (e.Identity == sdk.Anyone || same)
 	})
 }
 

@@ -171,7 +171,8 @@ func (c *Cluster) hasNoNewChild(ctx context.Context, s *Snapshot, parent string)
 		return false, err
 	}
 	isNew, err := Parallel(ctx, names, func(ctx context.Context, name string) (bool, error) {
-		if _, known := slices.BinarySearchFunc(s.Paths, sdk.JoinPath(parent, name), ComparePaths); known {
+		i, listed := slices.BinarySearchFunc(s.Paths, sdk.JoinPath(parent, name), ComparePaths)
+		if listed && s.Nodes[i] != nil && !s.Nodes[i].IsTransient() {
 			return false, nil
 		}
 		n, err := c.Get(ctx, sdk.JoinPath(parent, name))

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/http"
@@ -47,17 +48,16 @@ func explain(err error) error {
 // lister is a session that lists at most maxNodes.
 type lister struct {
 	session
-	root   string // the count starts again there, because a copy may read its source several times
+	counts sync.Map // of the children by path, because a copy may list a node several times
 	listed atomic.Int64
 }
 
 // Children implements subtree.Session.
 func (l *lister) Children(ctx context.Context, path string) ([]string, sdk.Stat, error) {
-	if path == l.root {
-		l.listed.Store(0)
-	}
 	names, stat, err := l.session.Children(ctx, path)
-	if l.listed.Add(int64(len(names))) >= maxNodes {
+	earlier, _ := l.counts.Swap(path, len(names))
+	counted, _ := earlier.(int)
+	if l.listed.Add(int64(len(names)-counted)) >= maxNodes {
 		return nil, stat, errLimit
 	}
 	return names, stat, err
@@ -133,7 +133,7 @@ func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, option
 			return nil, err
 		}
 	}
-	reader := &lister{session: session{caller: c}, root: from}
+	reader := &lister{session: session{caller: c}}
 	cluster, err := subtree.Open(ctx, reader, nil)
 	if err != nil {
 		return nil, err

@@ -94,6 +94,25 @@ func TestCopyReadsOneInstant(t *testing.T) {
 	})
 }
 
+// A copy lists the parent of an ephemeral node twice.
+func TestCopyCountsEachNodeOnce(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := start(t)
+		var file strings.Builder
+		for i := range maxNodes / 2 {
+			fmt.Fprintf(&file, "- path: /a/jobs/%d\n", i)
+		}
+		c.load(file.String())
+		_, err := c.Create(t.Context(), "/a/jobs/lock", nil, sdk.ModeEphemeral, sdk.OpenACL())
+		if err == nil {
+			_, err = Subtrees{}.Copy(t.Context(), c, "/a", "/b", http.WriteOptions{DryRun: true})
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // rival is a caller before whose first write of data another client does something.
 type rival struct {
 	caller
