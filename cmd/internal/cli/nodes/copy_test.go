@@ -297,3 +297,20 @@ func TestProfileOfTheOwnClusterIsNoOtherCluster(t *testing.T) {
 		c.run("cp -r /a /a --from-profile DIR/other.yaml", 0, "3 unchanged")
 	})
 }
+
+func TestSplitImportPrintsNoUndoOfAChangeBetweenItsTransactions(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.keepHistory("/c")
+		c.files("a", "old")
+		c.undoOf("import DIR /c")
+		large := strings.Repeat("x", 400<<10)
+		c.files("a", "mine", "b", large, "c", large, "d", large)
+		c.before(sdk.OpMulti, func(int) {
+			if data, _, _ := c.other.Get(c.Context(), "/c/a"); string(data) == "mine" {
+				c.set("/c/a", "theirs")
+			}
+		})
+		c.run("import DIR /c --split", 0, "would also revert another client's change of /c/a")
+		c.nodes("/c/a", "theirs")
+	})
+}

@@ -158,12 +158,15 @@ func findUndo(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.C
 
 // refuseOthersChanges fails if the rollback of a plan would also revert the write of another client.
 func refuseOthersChanges(plan *dirimport.Plan, r *rollback.Rollback) error {
-	own := make(map[string]bool)
+	own := make(map[string]*dirimport.Change)
 	for _, c := range plan.Changes[:plan.Applied] {
-		own[c.Path] = true
+		own[c.Path] = c
 	}
-	if i := slices.IndexFunc(r.Targets, func(t dirimport.Target) bool { return !own[t.Path] }); i >= 0 {
-		return fmt.Errorf("a rollback to %s would also revert another client's change of %s", formatZxid(r.To), r.Targets[i].Path)
+	for _, t := range r.Targets {
+		// --if-unchanged-since does not see a write between two transactions of the plan.
+		if c := own[t.Path]; c == nil || plan.Transactions > 1 && !c.Explains(t.Live) {
+			return fmt.Errorf("a rollback to %s would also revert another client's change of %s", formatZxid(r.To), t.Path)
+		}
 	}
 	return nil
 }

@@ -1,9 +1,11 @@
 package dirimport
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -37,6 +39,14 @@ type Change struct {
 
 // Name returns the file of the change, or the node if there is no file.
 func (c *Change) Name() string { return cmp.Or(c.File, c.Path) }
+
+// Explains reports whether a node is as the applied change has left it. live is nil for a missing node.
+func (c *Change) Explains(live *subtree.Live) bool {
+	if live == nil || c.Do == remove {
+		return live == nil && c.Do == remove
+	}
+	return c.Filled || bytes.Equal(live.Data, c.data)
+}
 
 // EmptyIsValue returns the operation that follows a write of empty data, so that rules judge the data. See sdk.OpCheckBelow.
 func EmptyIsValue(path string) sdk.Op {
