@@ -279,9 +279,9 @@ func TestCopyOfAllKeysLeavesTheCompactionAlone(t *testing.T) {
 
 func TestCopyTellsUsersOfOneNameApart(t *testing.T) {
 	withCheckout(t, func(c checkout) {
-		c.run("create --acl auth::cdrwa /mine hunter2 --auth app:mine", 0, "<nil>")
-		c.run("create --acl digest:app:dGhlaXJzdGhlaXJzdGhlaXJzdGg=:r,auth::cdrwa /theirs --auth app:mine", 0, "<nil>")
-		c.run("cp /mine /theirs --auth app:mine", 1, "new readers at /theirs: digest:app")
+		c.run("create --acl auth::cdrwa /private hunter2 --auth app:secret", 0, "<nil>")
+		c.run("create --acl digest:app:dGhlaXJzdGhlaXJzdGhlaXJzdGg=:r,auth::cdrwa /shared --auth app:secret", 0, "<nil>")
+		c.run("cp /private /shared --auth app:secret", 1, "new readers at /shared: digest:app")
 	})
 }
 
