@@ -23,9 +23,9 @@ type Node struct {
 // session lives. While there is no connection it shows the last state that it knows; AsOf tells how old that is. All
 // methods may be called by many goroutines at once.
 //
-// Against Grove, a cache shows only states that the nodes have had, and keeps the last one until it has read the next. Use
-// Snapshot to read several nodes at one moment. With ZooKeeper, with Grove up to 0.5.0, and below /grove and /zookeeper,
-// it can show writes out of order, or half of a multi, while writes never pause.
+// Against Grove, a cache shows states that the nodes have had. Use Snapshot to read several nodes at one moment. If writers
+// overtake its reads eight times in a row, it may show single writes and ACLs out of order, unless [Config.StrictCaches] is
+// set. With ZooKeeper, with Grove up to 0.5.0, and below /grove and /zookeeper, it can also show half of a multi then.
 //
 // A cache has the nodes that the client may read, so it can have a node without its parent. With ZooKeeper, and with Grove
 // up to 0.6.0, it can lack readable nodes below a node that the client may not read.

@@ -44,11 +44,14 @@ func (c tampered) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func withOutages(t *testing.T, tell func(*outages)) {
+func withOutages(t *testing.T, tell func(*outages)) { withCaches(t, false, tell) }
+
+func withCaches(t *testing.T, strict bool, tell func(*outages)) {
 	live(t, func(t *testing.T, s *clienttest.Server) {
 		o := &outages{T: t, server: s, writer: open(t, s, "writer")}
 		o.login.Store(new([]client.Credential))
 		config := s.Config("reader")
+		config.StrictCaches = strict
 		dial := config.Dial
 		config.RenewAuth = func() ([]client.Credential, error) { return *o.login.Load(), nil }
 		config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -328,6 +331,36 @@ func TestCacheKeepsUpWithSteadyChangesOfACLs(t *testing.T) {
 				o.Errorf("the cache ends with %v", got)
 			}
 		}
-		t.Run(name, func(t *testing.T) { withOutages(t, story) })
+		t.Run(name, func(t *testing.T) { withCaches(t, true, story) })
+	}
+}
+
+// Each new ACL of the root makes a cache read the whole subtree again, so no read ends with a whole state.
+func TestOnlyAStrictCacheWaitsForWritersThatOutrunIt(t *testing.T) {
+	for _, strict := range []bool{false, true} {
+		withCaches(t, strict, func(o *outages) {
+			o.write(putOp("/a", ""), putOp("/a/b", ""), putOp("/a/b/c", ""))
+			o.tamper.Store(new(func(b []byte) []byte { wait(5500 * time.Microsecond); return b }))
+			k, err := o.reader.Cache("/a")
+			o.check(err)
+			defer k.Close()
+			seen := map[string]bool{}
+			for number := range 1000 {
+				o.write(putOp("/a/b/c", fmt.Sprint(number)))
+				_, err = o.writer.SetACL(o.Context(), "/a", sdk.OpenACL(), sdk.AnyVersion)
+				o.check(err)
+				wait(time.Millisecond)
+				if node, ok := k.Get("/a/b/c"); ok {
+					seen[string(node.Data)] = true
+				}
+			}
+			if strict && len(seen) > 0 || !strict && len(seen) < 2 {
+				o.Errorf("with StrictCaches %v, the cache has shown %d states during the writes", strict, len(seen))
+			}
+			o.check(k.Sync(o.Context()))
+			if node, _ := k.Get("/a/b/c"); string(node.Data) != "999" {
+				o.Errorf("with StrictCaches %v, the cache ends with %q", strict, node.Data)
+			}
+		})
 	}
 }

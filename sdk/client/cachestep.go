@@ -10,11 +10,11 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire/watchext"
 )
 
-// Writers can overtake the reads of a step again and again. Grove can then read all changed nodes at once. With ZooKeeper,
-// and below /grove and /zookeeper, the step asks for less after so many rounds.
+// Writers can overtake the reads of a step again and again. Grove can then usually read all changed nodes at once. With
+// ZooKeeper, and below /grove and /zookeeper, the step asks for less after so many rounds.
 const (
 	exactRounds = 3 // afterwards it waits only for the rest of a multi
-	multiRounds = 8 // afterwards it waits for no write
+	multiRounds = 8 // afterwards it waits for no write; with Grove, only for the rest of a multi, unless the cache is strict
 )
 
 // cacheStep reads what a cache will show next, all at once. Only the goroutine of the cache uses it.
@@ -97,6 +97,7 @@ func (s *cacheStep) settle(round int) bool {
 		return e.Zxid > 0 && e.Zxid <= r.upTo && (e.Kind != EventLost || r.isLeafSince(e.Zxid))
 	})
 	extended, stale := s.cache.client.memory.continuity.extended(), s.staleTrees()
+	strict := round <= multiRounds || s.cache.client.dialer.config.StrictCaches
 	return !slices.ContainsFunc(s.pending, func(e sdk.Event) bool {
 		switch {
 		case e.Zxid > s.horizon:
@@ -106,7 +107,8 @@ func (s *cacheStep) settle(round int) bool {
 		case e.Zxid <= 0:
 			return e.Kind == EventLost
 		case extended && !watchext.IsSystem(e.Path):
-			return e.Zxid > max(s.read[e.Path].upTo, s.read[e.Path].unlisted) || e.Kind == EventLost && stale[e.Path]
+			unread := e.Zxid > max(s.read[e.Path].upTo, s.read[e.Path].unlisted) || e.Kind == EventLost && stale[e.Path]
+			return unread && (strict || s.sizes[e.Zxid] > 1)
 		}
 		return s.sizes[e.Zxid] > 1 && round <= multiRounds
 	})

@@ -56,6 +56,8 @@ type Config struct {
 	// OnUnknownOutcome, when set, gets each write that was sent and has got no reply, before its call returns. It must not keep
 	// or change the operation. Many goroutines may call it at once. See [ErrUnknownOutcome].
 	OnUnknownOutcome func(sdk.Op)
+	// StrictCaches makes a [Cache] keep its last state for as long as writers overtake its reads. Its first load waits too.
+	StrictCaches bool
 }
 
 // Credential proves an identity. For the schemes "digest" and "sasl" the secret is "user:password"; with "sasl" the

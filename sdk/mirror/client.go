@@ -9,8 +9,8 @@ import (
 )
 
 // Client returns a source that opens sessions of its own. The copy starts again with each new session. It has the limits of
-// a [client.Cache]: it skips the states between quick changes of a node. With ZooKeeper, and below /grove and /zookeeper,
-// an update can mix states.
+// a [client.Cache]: it skips the states between quick changes of a node. Without config.StrictCaches, with ZooKeeper, and
+// below /grove and /zookeeper, an update can mix states while writers outrun the client.
 //
 // The source remembers its last copy of a root until the context ends, so a new session transfers only changed data.
 func Client(config client.Config) Source {
