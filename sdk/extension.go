@@ -75,7 +75,7 @@ func (k OpKind) IsExtension() bool { return k >= OpGetNode && k.Info().Name != "
 // answers CodeBadArguments. Use a check in a multi, or a lease.
 func (op *Op) HasIgnoredFields() bool {
 	info := op.Kind.Info()
-	return info.Compound && (op.Version > 0 && !info.Request.Version || op.TTL != 0)
+	return info.Compound && (op.Version != 0 && op.Version != AnyVersion && !info.Request.Version || op.TTL != 0)
 }
 
 // KeepLease as the Lease of a put leaves the node attached as it is.

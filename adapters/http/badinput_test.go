@@ -89,7 +89,7 @@ func TestBadAddresses(t *testing.T) {
 			"/v1/diff?path=/&from=1":         "to is missing",
 			"/v1/sessions?after=7":           "not the id of a session",
 			"/v1/sessions?after=0xzz":        "not the id of a session",
-			"/v1/version?path=/&version=-2":  "not a number",
+			"/v1/version?path=/&version=-1":  "version is missing",
 			"/v1/version?path=/&version=9e9": "not a number",
 		} {
 			if message := a.fails("GET", address, "", 400, "BadArguments"); !strings.Contains(message, want) {

@@ -89,11 +89,11 @@ func (h histories) getHistory(c *call, path string) (any, error) {
 }
 
 func (h histories) getVersion(c *call, path string) (any, error) {
-	version, err := c.query.version()
+	version, err := c.query.version("version")
 	if err != nil {
 		return nil, err
 	}
-	if version < 0 {
+	if version == sdk.AnyVersion {
 		return nil, bad("the parameter version is missing: a number such as 3")
 	}
 	number, err := c.query.number("number", -1, 0, math.MaxInt)
@@ -113,17 +113,18 @@ func (h histories) getVersion(c *call, path string) (any, error) {
 // getDiff compares two versions of the data: text line by line, in the unified format. Of other data it only says whether it
 // is equal.
 func (h histories) getDiff(c *call, path string) (any, error) {
-	var numbers [2]int64
+	var numbers [2]int32
 	var err error
 	for i, name := range []string{"from", "to"} {
-		if numbers[i], err = c.query.number(name, -1, 0, 1<<31-1); err == nil && numbers[i] < 0 {
+		numbers[i], err = c.query.version(name)
+		if err == nil && numbers[i] == sdk.AnyVersion {
 			err = bad("the parameter %s is missing: a version such as 3", name)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	compared, err := history.Compare(c.ctx, historyClient{c}, path, int32(numbers[0]), int32(numbers[1]))
+	compared, err := history.Compare(c.ctx, historyClient{c}, path, numbers[0], numbers[1])
 	if err != nil {
 		return nil, historyFailure(err, path)
 	}
@@ -162,7 +163,7 @@ func (h histories) rollBack(c *call, r *restoring) (any, error) {
 	if err := validPath(r.Path); err != nil {
 		return nil, err
 	}
-	if r.To == nil || *r.To < 0 {
+	if r.To == nil || *r.To == sdk.AnyVersion {
 		return nil, bad("to is missing: the version to restore, such as 3")
 	}
 	number := -1

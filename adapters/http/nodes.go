@@ -97,7 +97,7 @@ func (n nodes) deleteNode(c *call, path string) (any, error) {
 
 // changeInQuery reads the change of a node and a flag from the parameters.
 func changeInQuery(q query, path, flag string) (ch *jsonop.Change, on bool, err error) {
-	version, err := q.version()
+	version, err := q.version("version")
 	if err != nil {
 		return nil, false, err
 	}

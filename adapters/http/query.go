@@ -1,6 +1,7 @@
 package http
 
 import (
+	"math"
 	"net/url"
 	"slices"
 	"strconv"
@@ -79,8 +80,8 @@ func (q query) number(name string, initial, least, most int64) (int64, error) {
 	return n, nil
 }
 
-// version reads the parameter version; without it, sdk.AnyVersion.
-func (q query) version() (int32, error) {
-	version, err := q.number("version", -1, -1, 1<<31-1)
+// version reads a parameter that is a version; without it, sdk.AnyVersion. After 2^31 writes, a version is negative.
+func (q query) version(name string) (int32, error) {
+	version, err := q.number(name, int64(sdk.AnyVersion), math.MinInt32, math.MaxInt32)
 	return int32(version), err
 }

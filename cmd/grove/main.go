@@ -25,7 +25,8 @@ func main() {
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	env := cli.NewEnv(stdin, stdout, stderr)
 	root := newRoot(env)
-	root.SetArgs(nodes.RewriteZkCliFlags(data.RewriteJavaFlags(root, rewriteVersionFlag(root, args))))
+	args = nodes.RewriteZkCliFlags(data.RewriteJavaFlags(root, rewriteVersionFlag(root, args)))
+	root.SetArgs(nodes.RewriteNegativeVersions(root, args))
 	help := &checkedWriter{to: stdout}
 	root.SetOut(help)
 	cmd, err := root.ExecuteContextC(ctx)

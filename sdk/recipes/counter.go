@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"sync"
 
@@ -45,10 +46,10 @@ func (n *Counter) Add(ctx context.Context, delta int64) (int64, error) {
 	}
 }
 
-// missing is the version of a number that is not there.
-const missing int32 = -2
+// missing is the version of a counter without a node. No node has it, because versions have 32 bits.
+const missing int64 = math.MinInt64
 
-func (n *Counter) read(ctx context.Context) (value int64, version int32, err error) {
+func (n *Counter) read(ctx context.Context) (value, version int64, err error) {
 	data, stat, err := n.Client.Get(ctx, n.Path)
 	switch {
 	case errors.Is(err, sdk.CodeNoNode):
@@ -56,7 +57,7 @@ func (n *Counter) read(ctx context.Context) (value int64, version int32, err err
 	case err != nil:
 		return 0, 0, err
 	case len(data) == 0:
-		return 0, stat.Version, nil
+		return 0, int64(stat.Version), nil
 	case n.Layout == Kazoo:
 		value, err = strconv.ParseInt(string(data), 10, 64)
 	case len(data) != 8:
@@ -67,10 +68,10 @@ func (n *Counter) read(ctx context.Context) (value int64, version int32, err err
 	if err != nil {
 		return 0, 0, fmt.Errorf("%s is no counter: %w", n.Path, err)
 	}
-	return value, stat.Version, nil
+	return value, int64(stat.Version), nil
 }
 
-func (n *Counter) write(ctx context.Context, value int64, version int32) error {
+func (n *Counter) write(ctx context.Context, value, version int64) error {
 	data := binary.BigEndian.AppendUint64(nil, uint64(value))
 	if n.Layout == Kazoo {
 		data = strconv.AppendInt(nil, value, 10)
@@ -80,7 +81,7 @@ func (n *Counter) write(ctx context.Context, value int64, version int32) error {
 		return createOnce(ctx, n.Client, n.Path, data, sdk.ModePersistent, nil, never)
 	}
 	return settle(ctx, n.Client, n.Path, never, func() error {
-		_, err := n.Client.Set(ctx, n.Path, data, version)
+		_, err := n.Client.Set(ctx, n.Path, data, int32(version))
 		return err
 	})
 }

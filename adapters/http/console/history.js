@@ -5,6 +5,9 @@ import { bytesOf, isHuge, textOf } from "./data.js";
 import { difference } from "./diff.js";
 import { ago, button, bytes, element, fill, table, userNames } from "./dom.js";
 
+/** Returns the version before another. A version has 32 bits, and is never -1. */
+const previous = (version) => (version === 0 ? -2 : (version - 1) | 0);
+
 /** Shows the history of a node. restore({ version, number, name }) writes an earlier version; null if the caller may not. */
 export async function history(path, present, restore) {
   let changes;
@@ -40,7 +43,7 @@ export async function history(path, present, restore) {
     return [
       ago(change.time), change.kind, data ? nameOf(change) : "", userNames(change.who).join(" ") || "–", change.from ?? "–", data ? bytes(change.size) : "",
       element("span", { class: "buttons" },
-        before && before.version === change.version - 1 && button("Changes", () => compare(named(before), named(change))),
+        before && before.version === previous(change.version) && button("Changes", () => compare(named(before), named(change))),
         past && present !== undefined && button("Compare with now", () => compare(named(change), { version: present, name: present })),
         past && restore && button("Restore", () => restore(named(change)))),
     ];

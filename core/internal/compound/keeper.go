@@ -61,7 +61,12 @@ func (e *expansion) tryRemove(op sdk.Op) {
 		stat, _ = e.state.Tree.Stat(op.Path)
 	}
 	if op.Version != sdk.AnyVersion {
-		if guard(txn.GuardNode, stat.Mzxid); op.Version != stat.Version+g.version {
+		version := stat.Version + g.version
+		if stat.Version < sdk.AnyVersion && version >= sdk.AnyVersion { // the writes have left out -1
+			version++
+		}
+		guard(txn.GuardNode, stat.Mzxid)
+		if op.Version != version {
 			return
 		}
 	}

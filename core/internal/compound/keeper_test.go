@@ -113,6 +113,18 @@ func TestAWriteAddsToALogAndTrimsIt(t *testing.T) {
 	}
 }
 
+func TestValidatorsSeeARemovalAfterTheVersionHasSkippedMinusOne(t *testing.T) {
+	s := &fsm.State{Tree: tree.New()}
+	s.Tree.Plant(&tree.Foreign{Path: "/a", Stat: sdk.Stat{Version: -2}})
+	write := &sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{
+		{Kind: sdk.OpSetData, Path: "/a", Version: -2}, {Kind: sdk.OpTryRemove, Path: "/a", Version: 0},
+	}}
+	e := expand(s, write)
+	if changes, _ := apply(s, write); len(changes) != 2 || len(e.ops) != 2 {
+		t.Errorf("the write has made the changes %q, and the validators have seen %+v", changes, e.ops)
+	}
+}
+
 // Apply accepts both writes, so the validators must see their last operation, or the expansion must refuse them.
 func TestNoWriteOfKeeperHidesAChange(t *testing.T) {
 	for _, ops := range [][]sdk.Op{

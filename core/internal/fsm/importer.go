@@ -76,11 +76,15 @@ func (i *Importer) CheckOrder(t *txn.Followed) error {
 	switch stat, exists := i.machine.Tree.Stat(path); {
 	case !exists:
 		return fmt.Errorf("transaction %#x needs the node %s, which does not exist", t.Zxid, path)
-	case op.Kind == sdk.OpSetData && int64(op.Version) > int64(stat.Version)+1 && !sdk.Below(path, sdk.ZooKeeperRoot):
+	case op.Kind == sdk.OpSetData && skipsVersion(stat.Version, op.Version) && !sdk.Below(path, sdk.ZooKeeperRoot):
 		return fmt.Errorf("transaction %#x gives %s version %d after version %d", t.Zxid, path, op.Version, stat.Version)
 	}
 	return nil
 }
+
+// skipsVersion reports whether a version is more than one write after another. Versions wrap around, and ZooKeeper 3.9
+// leaves out -1.
+func skipsVersion(before, after int32) bool { return after-before > 1 && (before != -2 || after != 0) }
 
 // DeleteOrphans deletes the ephemeral nodes whose session does not exist, as ZooKeeper does when it starts. It returns their
 // paths. The caller has applied all transactions.

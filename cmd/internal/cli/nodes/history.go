@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -131,10 +133,27 @@ func historyListCommand(env *cli.Env) *cobra.Command {
 	}
 }
 
-// parseVersion parses the number of a version of a node's data.
+// RewriteNegativeVersions puts a blank before each negative number in the arguments of diff, so that it is no flag.
+func RewriteNegativeVersions(root *cobra.Command, args []string) []string {
+	cmd, _, err := root.Find(args)
+	if err != nil || cmd.Name() != "diff" || cmd.Parent() != root {
+		return args
+	}
+	args = slices.Clone(args)
+	for i, arg := range args {
+		number, err := strconv.ParseInt(arg, 10, 64)
+		if err == nil && number < 0 {
+			args[i] = " " + arg
+		}
+	}
+	return args
+}
+
+// parseVersion parses the number of a version of a node's data. It is negative after 2^31 writes, but never -1.
 func parseVersion(text string) (int32, error) {
+	text = strings.TrimPrefix(text, " ")
 	n, err := strconv.ParseInt(text, 10, 32)
-	if err != nil || n < 0 {
+	if err != nil || n == int64(sdk.AnyVersion) {
 		return 0, fmt.Errorf("%q is not a version: give a number such as 3", text)
 	}
 	return int32(n), nil
