@@ -166,7 +166,7 @@ func (s *reconciler) remove(ctx context.Context, account *embedded.StreamAccount
 	switch {
 	case err != nil:
 	case len(copies) == 0:
-		s.Server.StreamAccounts().Close(account)
+		err = s.Server.StreamAccounts().Close(account)
 	case !leads:
 		err = s.Cluster.Introduce(ctx, account) // the leader may never have known it
 	}

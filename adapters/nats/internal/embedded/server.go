@@ -271,6 +271,8 @@ func (c Config) options() (*server.Options, error) {
 		ClientAdvertise: c.Advertise, PingInterval: c.PingInterval, MaxPingsOut: c.PingMax,
 		JetStreamLimits: server.JSLimitOpts{DefaultMaxConsumers: MaxConsumers},
 		NoSublistCache:  true, // most subjects are those of paths, and come once
+
+		MaxClosedClients: 1, // by default the server describes the last 10,000 closed connections, which nobody asks for
 	}
 	if port == 0 {
 		options.Port = server.RANDOM_PORT

@@ -127,13 +127,14 @@ func (h *StreamAccounts) All() (all []*StreamAccount) {
 	return all
 }
 
-// Close forgets an account of whose stream the server has no copy.
-func (h *StreamAccounts) Close(streamAccount *StreamAccount) {
+// Close forgets an account that has ended, and deletes its directory. The server must have no copy of its stream.
+func (h *StreamAccounts) Close(streamAccount *StreamAccount) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.open, streamAccount.ID)
 	streamAccount.JetStream.Conn().Close()
 	_ = streamAccount.account.DisableJetStream() // fails only if it is off
+	return os.RemoveAll(filepath.Join(h.server.storeDir, server.JetStreamStoreDir, streamAccount.Name))
 }
 
 // AccountsWithStreams returns the names of the NATS accounts that can have streams, the shared one first.

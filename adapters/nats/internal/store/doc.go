@@ -5,7 +5,8 @@
 // So package nats calls [Store.Prepare] before each start of the server, which does this:
 //
 //  1. It refuses files that none of its keys decrypts, before it changes anything.
-//  2. It restores small files from the spare copies that [Store.KeepSpares] has made at the last stop (spares.go).
+//  2. It deletes the directories of accounts without a stream. It restores small files from the spare copies that
+//     [Store.KeepSpares] has made at the last stop (spares.go).
 //  3. It checks all files (check.go, block.go), and removes what is damaged (repair.go). A stream then has a prefix of its
 //     messages. The other members or the publisher supply the rest.
 //  4. If the key has changed, it writes all files anew with the present key, or without one (convert.go).

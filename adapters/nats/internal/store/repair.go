@@ -6,6 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 )
 
 // These texts tell the log what a repair has done.
@@ -167,6 +170,23 @@ func (a asset) subject() subject {
 		return subject{a.owner, a.stream, a.name}
 	}
 	return subject{Account: a.owner, Stream: a.name}
+}
+
+// removeEmptyAccounts deletes the directories of the stream accounts that have no stream. A server would open each of them.
+// Releases up to 0.8.0 leave one for each stream that has ended.
+func removeEmptyAccounts(root string) error {
+	entries, err := os.ReadDir(root)
+	for _, e := range entries {
+		dir := filepath.Join(root, e.Name())
+		if !e.IsDir() || !strings.HasPrefix(e.Name(), jsapi.StreamAccountPrefix) {
+			continue
+		}
+		streams, problem := os.ReadDir(filepath.Join(dir, "streams"))
+		if len(streams) == 0 && unlessMissing(problem) == nil {
+			err = errors.Join(err, os.RemoveAll(dir))
+		}
+	}
+	return unlessMissing(err)
 }
 
 // discard deletes the folder of a server in one step.

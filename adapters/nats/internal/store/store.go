@@ -60,6 +60,9 @@ func (s *Store) Prepare(log *slog.Logger) error {
 		}
 	}
 	for _, root := range s.config.Roots {
+		if err := removeEmptyAccounts(root); err != nil {
+			return err
+		}
 		if err := keys.restoreSpares(root, report); err != nil {
 			return err
 		}
