@@ -116,6 +116,8 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 	switch {
 	case refusal != nil:
 		result.Reply = accounts.Failure(refusal)
+	case len(result.Reply.Streams) > 0 && e.cfg.StreamProgress != nil:
+		e.cfg.StreamProgress(ctx, result.Reply.Streams)
 	case !request.Do.Reads():
 		ofOwner := store.Get(e.store, func(s *fsm.State) string { return accounts.WarningOfOwner(s.Accounts, request) })
 		warning := strings.Trim(e.describe(ctx, dependents)+"; "+ofOwner, "; ")

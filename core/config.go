@@ -19,6 +19,7 @@ import (
 	"github.com/grove-coordination/grove/core/roster"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/digest"
 )
 
@@ -74,6 +75,10 @@ type Config struct {
 	// Consumers describes the NATS consumers of some streams of accounts, for the warning of a removal that deletes them.
 	// It returns when ctx ends. Many goroutines may call it at once. Nil: the warning names only the streams.
 	Consumers func(ctx context.Context, streams []int64) (names []string, complete bool)
+
+	// StreamProgress sets the field Filled in a list of one or more streams. It returns when ctx ends. Many goroutines may
+	// call it at once. Nil: lists have no progress.
+	StreamProgress func(ctx context.Context, streams []access.Stream)
 
 	// LastCrowded returns when this server last turned a client away, or let it wait long, for lack of processor time. While
 	// any member does so after an event that makes clients reconnect, sessions and leases last up to a minute longer.

@@ -366,7 +366,7 @@ func TestStreamGoesWithItsAccount(t *testing.T) {
 		o := openTeams(t, map[string]any{"store_dir": dir})
 		stored := func(n int) func() bool {
 			return func() bool {
-				found, _ := filepath.Glob(filepath.Join(dir, "jetstream/grove-home-*/streams/GROVE"))
+				found, _ := filepath.Glob(filepath.Join(dir, "jetstream/grove-home-*"))
 				return len(found) == n
 			}
 		}
@@ -392,6 +392,58 @@ func TestStreamGoesWithItsAccount(t *testing.T) {
 		o.do(access.Request{Do: access.RemoveAccount, Name: "ben"})
 		o.serve(map[string]any{"store_dir": dir})
 		await(t, "a stream that has ended while NATS was down is deleted", stored(0))
+	})
+}
+
+func TestStartClearsTheDirectoriesOfEarlierReleases(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		dir := t.TempDir()
+		o := openTeams(t, map[string]any{"store_dir": dir})
+		stream := o.setStream("ann")
+		takes(t, declare(t, o.connect("ann"), "worker"), "created.red=")
+		o.adapter.stop()
+		for i := range 50 { // no member can tell from these IDs that the streams have ended
+			if err := os.MkdirAll(filepath.Join(dir, fmt.Sprintf("jetstream/grove-home-%d/streams", 1000+i)), 0o700); err != nil {
+				t.Fatal(err)
+			}
+		}
+		o.write("/red/next", "1")
+		o.serve(map[string]any{"store_dir": dir})
+		found, _ := filepath.Glob(filepath.Join(dir, "jetstream/grove-home-*"))
+		if len(found) != 1 || filepath.Base(found[0]) != fmt.Sprint("grove-home-", stream.ID) {
+			t.Errorf("the store has %q", found)
+		}
+		takes(t, declare(t, o.connect("ann"), "worker"), "created.red.next=1")
+	})
+}
+
+func TestNewStreamGetsOnlyTheChangesThatItCanKeep(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		const writes, limit = 300, 128 << 10
+		value := func(i int) string { return fmt.Sprintf("%04096d", i) }
+		o := openTeams(t, map[string]any{"account_max_bytes": limit})
+		o.write("/blue/early", "1")
+		for i := range writes {
+			o.write("/red/n", value(i))
+		}
+		o.setStream("ann")
+		o.setStream("ben")
+		takes(t, declare(t, o.connect("ben"), "worker"), "created.blue=", "created.blue.early=1")
+
+		conn := o.connect("ann")
+		worker := declare(t, conn, "worker")
+		stream, err := jetStream(t, conn).Stream(untilHang(t), "GROVE")
+		if err != nil {
+			t.Fatal(err)
+		}
+		info := stream.CachedInfo()
+		kept, published := int(info.State.Msgs), int(info.State.LastSeq-info.Config.FirstSeq+1)
+		if info.State.Bytes < limit-5000 || published > kept+kept/4 {
+			t.Errorf("the stream has got %d messages, and keeps %d with %d bytes", published, kept, info.State.Bytes)
+		}
+		for i := writes - kept; i < writes; i++ {
+			takes(t, worker, "changed.red.n="+value(i))
+		}
 	})
 }
 

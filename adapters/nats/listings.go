@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/accountstreams"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
@@ -44,6 +46,7 @@ func (f *Frontend) answerListing(ctx context.Context, conn net.Conn) error {
 	var question struct {
 		consumers.Viewer
 		AllAccounts []string // in place of a viewer: the names of all accounts
+		Filled      []int64  // likewise: the streams whose progress the server asks for
 	}
 	if err := json.NewDecoder(conn).Decode(&question); err != nil {
 		return err
@@ -53,8 +56,30 @@ func (f *Frontend) answerListing(ctx context.Context, conn net.Conn) error {
 		return json.NewEncoder(conn).Encode(struct{}{})
 	}
 	b := f.serving.Load()
+	if question.Filled != nil {
+		return json.NewEncoder(conn).Encode(filled(ctx, b, question.Filled))
+	}
 	question.Shared = b != nil && b.server != nil && b.server.IsOpen() && f.settings.TLSCA == ""
 	return json.NewEncoder(conn).Encode(f.consumers.List(ctx, question.Viewer))
+}
+
+// filled returns the percentage to which each of some streams is filled. It returns nil unless the embedded server serves.
+func filled(ctx context.Context, b *broker, ids []int64) map[int64]int {
+	if b == nil || b.server == nil {
+		return nil
+	}
+	percents, all := make([]int, len(ids)), map[int64]int{}
+	var asking sync.WaitGroup
+	for _, account := range b.server.StreamAccounts().All() {
+		if i := slices.Index(ids, account.ID); i >= 0 {
+			asking.Go(func() { percents[i] = accountstreams.Filled(ctx, b.server, account) })
+		}
+	}
+	asking.Wait()
+	for i, id := range ids {
+		all[id] = percents[i]
+	}
+	return all
 }
 
 // startConsumerMonitor starts to check the consumers for the metrics, if there is JetStream.

@@ -167,6 +167,10 @@ type Stream struct {
 
 	External bool     `json:"external,omitempty"` // Account is the user of a provider
 	Roles    []string `json:"roles,omitempty"`    // with External: it serves that user's tokens with just these roles
+
+	// Filled is the percentage of the earlier changes that NATS has stored. The stream's first consumer waits for 100.
+	// Only ListStreams sets it, and only on a member whose NATS server runs.
+	Filled *int `json:"filled,omitempty"`
 }
 
 // Caller describes the client that asks.

@@ -232,7 +232,7 @@ func (b *backend) openRelay(ctx context.Context, conf *core.Config, settings con
 		conf.Link = b.relay.Serve
 	}
 	if consumers := b.natsConsumers(&settings); consumers != nil {
-		conf.Consumers = consumers.Names
+		conf.Consumers, conf.StreamProgress = consumers.Names, consumers.AddProgress
 	}
 	return nil
 }

@@ -12,17 +12,14 @@ import (
 // streamFeed is the feed of a stream's publisher.
 type streamFeed struct {
 	*fanout.Feed
-	last   int64
-	passed *atomic.Bool // the publisher has asked for the changes after the zxid last
+	from, last int64         // the zxids of the changes that the stream has lacked at first
+	passed     *atomic.Int64 // the percentage of those zxids after which the publisher has asked for more
 }
 
 // openFeed returns a feed of host that sleeps while nothing changes that some rights may read. The change log ends at the
 // zxid last.
-func (r *run) openFeed(ctx context.Context, host sdk.Host, want sdk.Following, rights sdk.Rights, last int64, passed *atomic.Bool) (sdk.Feed, error) {
-	roots := spaces.Readable(rights)
-	if len(want.Paths) == 0 { // so the core need not check the rights for the changes of other teams
-		want.Paths = fanout.Patterns(roots)
-	}
+func (r *run) openFeed(ctx context.Context, host sdk.Host, want sdk.Following, rights sdk.Rights, last int64, passed *atomic.Int64) (sdk.Feed, error) {
+	roots, from := spaces.Readable(rights), want.From
 	want.Backpressure = false // a reader must not slow down the writes of others
 	open := func(_ context.Context, after int64) (sdk.Feed, error) {
 		want.From = after
@@ -34,11 +31,15 @@ func (r *run) openFeed(ctx context.Context, host sdk.Host, want sdk.Following, r
 	if err != nil {
 		return nil, err
 	}
-	return streamFeed{feed, last, passed}, nil
+	return streamFeed{feed, from, last, passed}, nil
 }
 
 // Next implements sdk.Feed.
 func (f streamFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
-	f.passed.Store(f.Position() >= f.last)
+	percent := int64(complete)
+	if f.Position() < f.last {
+		percent = (f.Position() - f.from) * complete / (f.last - f.from)
+	}
+	f.passed.Store(percent)
 	return f.Feed.Next(ctx, dst)
 }

@@ -170,10 +170,12 @@ func (f *feeder) untilOtherScope(ctx context.Context, applied rights.Record) (_ 
 // publish runs the publisher. The stream is ready when it has the changes up to the zxid last.
 func (f *feeder) publish(ctx context.Context, t publisher.Target, applied rights.Record, last int64) (stored int, err error) {
 	paths := applied.Paths
-	var passed atomic.Bool
-	stopAnswering, err := answerReady(f.account, func() bool {
-		stats := f.publisher.Stats()
-		return passed.Load() && (stats.Idle || stats.Zxid > last)
+	var passed atomic.Int64
+	stopAnswering, err := answerReady(f.account, func() int64 {
+		if stats := f.publisher.Stats(); !stats.Idle && stats.Zxid <= last {
+			return min(passed.Load(), complete-1)
+		}
+		return passed.Load()
 	})
 	if err != nil {
 		return 0, fmt.Errorf("subscribe: %w", err)

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/rights"
+	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -58,6 +60,9 @@ func (f *feeder) checkHistory(ctx context.Context, r rights.Record) error {
 
 // Follow implements sdk.Host.
 func (h streamHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	if len(want.Paths) == 0 { // so the core need not check the rights for the changes of other teams
+		want.Paths = fanout.Patterns(spaces.Readable(h.applied.Paths))
+	}
 	feed, err := h.Host.Follow(ctx, want)
 	if err != nil {
 		return nil, err

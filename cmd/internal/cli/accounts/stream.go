@@ -2,6 +2,7 @@ package accounts
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -61,10 +62,17 @@ func extendStreamCommand(env *cli.Env) *cobra.Command {
 func listStreamsCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "Print the streams that you may see", Args: names(0, 0),
+		Long: "Print the streams that you may see. The first consumer of a new stream waits until Grove has filled it from the\n" +
+			"change log. Until then, the command prints the progress to standard error.",
 		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 			reply, err := send(ctx, env.Out, c, access.Request{Do: access.ListStreams})
 			if err != nil {
 				return err
+			}
+			for _, s := range reply.Streams {
+				if s.Filled != nil && *s.Filled < 100 && !env.Out.JSON {
+					fmt.Fprintf(env.Out.Stderr, "stream %d is being filled: %d %%\n", s.ID, *s.Filled)
+				}
 			}
 			return printTable(env.Out, reply.Streams, "ID\tUSER\tFOR\tPATHS", func(s access.Stream) []any {
 				logins := "account"

@@ -10,10 +10,13 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 const (
 	listingTimeout  = 5 * time.Second // for a whole listing
+	progressTimeout = 2 * time.Second // the NATS process waits a second for each stream, and for all at once
 	maxListingBytes = 4 << 20
 )
 
@@ -29,6 +32,7 @@ type viewer struct {
 	Streams  []int64
 
 	AllAccounts []string `json:",omitempty"` // in place of the other fields; see SendAccounts
+	Filled      []int64  `json:",omitempty"` // likewise; see AddProgress
 }
 
 // New returns a client that gets its connections from dial, which waits for a frontend until ctx ends.
@@ -38,6 +42,24 @@ func New(dial func(ctx context.Context) (net.Conn, error)) *Client { return &Cli
 // of the shared stream those that some accounts have declared, or all if that stream is open to every client.
 func (c *Client) List(ctx context.Context, all bool, accounts []string, streams []int64) (json.RawMessage, error) {
 	return c.request(ctx, viewer{All: all, Accounts: accounts, Streams: streams})
+}
+
+// AddProgress sets the field Filled of some streams, if the NATS process answers. It implements core.Config.StreamProgress.
+func (c *Client) AddProgress(ctx context.Context, streams []access.Stream) {
+	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
+	defer cancel()
+	var question viewer
+	for i := range streams {
+		question.Filled = append(question.Filled, streams[i].ID)
+	}
+	var percents map[int64]*int
+	text, err := c.request(ctx, question)
+	if err != nil || json.Unmarshal(text, &percents) != nil {
+		return
+	}
+	for i := range streams {
+		streams[i].Filled = percents[streams[i].ID]
+	}
 }
 
 // request sends a viewer to the process that runs now, and returns its reply.
