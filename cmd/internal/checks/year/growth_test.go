@@ -1,0 +1,196 @@
+//go:build slow && linux
+
+package year
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/grove-coordination/grove/cmd/internal/checks/program"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// These flags make the change log and the streams reach their limits early, and the snapshots follow the state.
+var shortMemory = []string{
+	"--feed.max_bytes=32KiB", "--nats.max_bytes=64KiB", "--snapshot.entries=16", "--snapshot.interval=1s", "--sweep.interval=1s",
+}
+
+// The names of what the test measures.
+const (
+	heap        = "bytes on the heap"
+	natsHeap    = "bytes on the heap of NATS"
+	goroutines  = "goroutines"
+	descriptors = "open files"
+	files       = "files and directories"
+	snapshot    = "bytes in the newest snapshot"
+	startWork   = "bytes that the start has allocated"
+)
+
+// cost has a number for each of those names.
+type cost map[string]int64
+
+// noise is how much the numbers may differ without any leak.
+var noise = cost{heap: 384 << 10, natsHeap: 1 << 20, goroutines: 8, descriptors: 8, files: 6, snapshot: 16 << 10, startWork: 4 << 20}
+
+func TestNothingGrowsWithWhatCameAndWent(t *testing.T) {
+	grove := program.Grove(t)
+	for _, k := range kinds {
+		t.Run(k.name, func(t *testing.T) {
+			m := newMembers(t, grove, 1, shortMemory...)[0]
+			m.start()
+			m.repeat(k, 0, k.n)
+			m.settle()
+			m.restart()
+			firstStart := m.startCost()
+
+			m.repeat(k, k.n, 2*k.n) // the new process has filled its pools and caches afterwards
+			m.settle()
+			before := m.cost()
+			before[heap] = m.heapWithFullCache()
+			m.repeat(k, 2*k.n, 10*k.n)
+			var after, lastStart cost
+			eventually(t, func() error { // some things end after a delay
+				m.settle()
+				after = m.cost()
+				after[heap] = 0
+				if k.compare(before, after) == nil {
+					after[heap] = m.heapWithFullCache()
+				}
+				return k.compare(before, after)
+			})
+			eventually(t, func() error { // a start on a busy machine may repeat a step
+				m.restart()
+				lastStart = m.startCost()
+				return k.compare(firstStart, lastStart)
+			})
+			t.Logf("running: %v\nthen: %v\nat a start: %v\nthen: %v", before, after, firstStart, lastStart)
+		})
+	}
+}
+
+// compare returns an error for each number that has grown.
+func (k kind) compare(before, after cost) (err error) {
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		if after[name] > before[name]+noise[name]+k.keeps[name]*int64(9*k.n) {
+			err = errors.Join(err, fmt.Errorf("%s: %d at first, and %d after %d %s", name, before[name], after[name], 10*k.n, k.name))
+		}
+	}
+	return err
+}
+
+// repeat creates and removes the things with some numbers.
+func (m *member) repeat(k kind, from, to int) {
+	group, ctx := errgroup.WithContext(m.t.Context())
+	group.SetLimit(8)
+	for i := from; i < to; i++ {
+		group.Go(func() error { return k.use(m, ctx, fmt.Sprintf("thing%d", i)) })
+	}
+	must(m.t, group.Wait())
+}
+
+// heapWithFullCache returns the server's heap while the same entries fill its cache of the log, which has 4 MiB.
+// The writes fail, so no stream gets them. A snapshot can empty the cache, so the largest of three numbers counts.
+func (m *member) heapWithFullCache() (largest int64) {
+	for range 3 {
+		for range 80 {
+			_, err := m.session.Set(m.t.Context(), "/missing", make([]byte, 64<<10), sdk.AnyVersion)
+			if !errors.Is(err, sdk.CodeNoNode) {
+				m.t.Fatalf("a write to a missing node: %v", err)
+			}
+		}
+		largest = max(largest, m.liveHeap(""))
+	}
+	return largest
+}
+
+// liveHeap returns the bytes that a process uses. The prefix of its profiles selects it.
+func (m *member) liveHeap(prefix string) int64 {
+	m.profile(prefix+"heap?gc=1&debug=1", `# HeapAlloc = `) // a sync.Pool outlasts one collection
+	return m.profile(prefix+"heap?gc=1&debug=1", `# HeapAlloc = `)
+}
+
+// settle writes until the member has made a new snapshot, so a start has few entries to apply.
+func (m *member) settle() {
+	first, _ := m.newestSnapshot()
+	eventually(m.t, func() error {
+		_, err := m.session.Do(m.t.Context(), sdk.Op{Kind: sdk.OpPut, Path: "/tick", Data: make([]byte, 4<<10), ACL: sdk.OpenACL()})
+		if name, _ := m.newestSnapshot(); err == nil && name == first {
+			return errors.New("the member makes no snapshot")
+		}
+		return err
+	})
+}
+
+func (m *member) newestSnapshot() (name string, bytes int64) {
+	var newest fs.FileInfo
+	for path, info := range m.walk() {
+		isSnapshot := info.Name() == "state.bin" && !strings.Contains(path, "tmp")
+		if isSnapshot && (newest == nil || info.ModTime().After(newest.ModTime())) {
+			newest, name, bytes = info, path, info.Size()
+		}
+	}
+	return name, bytes
+}
+
+// walk returns all that the data directory has, by its relative path.
+func (m *member) walk() map[string]fs.FileInfo {
+	all := map[string]fs.FileInfo{}
+	_ = fs.WalkDir(os.DirFS(m.Dir), ".", func(path string, _ fs.DirEntry, _ error) error {
+		info, err := os.Lstat(filepath.Join(m.Dir, path))
+		if err == nil { // otherwise the server has just deleted it
+			all[path] = info
+		}
+		return nil
+	})
+	return all
+}
+
+// cost measures the server together with its NATS process.
+func (m *member) cost() cost {
+	c := cost{files: int64(len(m.walk()))}
+	_, c[snapshot] = m.newestSnapshot()
+	for name, prefix := range map[string]string{heap: "", natsHeap: "nats/"} {
+		c[name] = m.liveHeap(prefix)
+		c[goroutines] += m.profile(prefix+"goroutine?debug=1", `goroutine profile: total `)
+	}
+	frontends, err := m.Frontends()
+	must(m.t, err)
+	for _, pid := range append(frontends, m.Pid()) {
+		open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
+		must(m.t, err)
+		c[descriptors] += int64(len(open))
+	}
+	return c
+}
+
+// startCost measures a member that has just started. Unlike CPU time, its allocations hardly depend on the machine's load.
+func (m *member) startCost() cost {
+	work := m.profile("heap?debug=1", `# TotalAlloc = `) + m.profile("nats/heap?debug=1", `# TotalAlloc = `)
+	c := m.cost()
+	return cost{startWork: work, heap: c[heap], natsHeap: c[natsHeap], files: c[files]}
+}
+
+// profile returns the number after a label in one of Go's profiles.
+func (m *member) profile(name, label string) (number int64) {
+	eventually(m.t, func() error {
+		text, err := m.send(m.t.Context(), "GET", "http://"+m.Admin+"/debug/pprof/"+name, "")
+		found := regexp.MustCompile(label + `(\d+)`).FindStringSubmatch(text)
+		if found == nil {
+			return errors.Join(err, fmt.Errorf("the profile %s lacks %q", name, label))
+		}
+		number, err = strconv.ParseInt(found[1], 10, 64)
+		return err
+	})
+	return number
+}
