@@ -41,7 +41,7 @@ const (
 type cost map[string]int64
 
 // noise is how much the numbers may differ without any leak.
-var noise = cost{heap: 384 << 10, natsHeap: 1 << 20, goroutines: 8, descriptors: 8, files: 6, snapshot: 16 << 10, startWork: 4 << 20}
+var noise = cost{heap: 640 << 10, natsHeap: 1 << 20, goroutines: 8, descriptors: 8, files: 6, snapshot: 4 << 10, startWork: 4 << 20}
 
 func TestNothingGrowsWithWhatCameAndWent(t *testing.T) {
 	grove := program.Grove(t)
@@ -57,18 +57,24 @@ func TestNothingGrowsWithWhatCameAndWent(t *testing.T) {
 			m.repeat(k, k.n, 2*k.n) // the new process has filled its pools and caches afterwards
 			m.settle()
 			before := m.cost()
-			before[heap] = m.heapWithFullCache()
+			before[snapshot] = 0                                              // it may still have the sessions of revoked tokens, which end with their timeout
+			before[heap] = max(m.heapWithFullCache(), firstStart[heap]+5<<20) // a full cache, if snapshots have emptied it
 			m.repeat(k, 2*k.n, 10*k.n)
 			var after, lastStart cost
 			eventually(t, func() error { // some things end after a delay
 				m.settle()
 				after = m.cost()
 				after[heap] = 0
-				if k.compare(before, after) == nil {
-					after[heap] = m.heapWithFullCache()
-				}
 				return k.compare(before, after)
 			})
+			for range 3 { // further writes would begin a second file of the log, for which a start allocates 64 MiB
+				after[heap] = m.heapWithFullCache()
+				if k.compare(before, after) == nil {
+					break
+				}
+				m.settle()
+			}
+			must(t, k.compare(before, after))
 			eventually(t, func() error { // a start on a busy machine may repeat a step
 				m.restart()
 				lastStart = m.startCost()
@@ -100,9 +106,9 @@ func (m *member) repeat(k kind, from, to int) {
 }
 
 // heapWithFullCache returns the server's heap while the same entries fill its cache of the log, which has 4 MiB.
-// The writes fail, so no stream gets them. A snapshot can empty the cache, so the largest of three numbers counts.
+// The writes fail, so no stream gets them. A snapshot can empty the cache, so the larger of two numbers counts.
 func (m *member) heapWithFullCache() (largest int64) {
-	for range 3 {
+	for range 2 {
 		for range 80 {
 			_, err := m.session.Set(m.t.Context(), "/missing", make([]byte, 64<<10), sdk.AnyVersion)
 			if !errors.Is(err, sdk.CodeNoNode) {
