@@ -50,7 +50,9 @@ func TestNothingGrowsWithWhatCameAndWent(t *testing.T) {
 			m := newMembers(t, grove, 1, shortMemory...)[0]
 			m.start()
 			m.repeat(k, 0, k.n)
-			m.settle()
+			for range 3 { // these writes also fill the streams, so they have all their files
+				m.settle()
+			}
 			m.restart()
 			firstStart := m.startCost()
 
