@@ -68,6 +68,9 @@ func checkSharedFlags(env *cli.Env, cmd *cobra.Command) error {
 	case why != "": // a script may give the flag to all its commands
 		fmt.Fprintf(env.Out.Stderr, "warning: %s needs no --retry: %s\n", name, why)
 	}
+	if name == "diff" && cmd.Flags().NArg() == 2 { // only the difference of two versions has no JSON
+		return nil
+	}
 	for _, ignored := range ignoredFlags {
 		i := slices.IndexFunc(ignored.flags, typed)
 		if i >= 0 && slices.Contains(ignored.commands, name) && !cmd.Flags().Changed(ignored.unless) {

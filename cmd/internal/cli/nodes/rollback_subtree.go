@@ -173,7 +173,7 @@ func refuseOthersChanges(plan *dirimport.Plan, r *rollback.Rollback) error {
 
 // setUndo sets plan.Undo to a command for the same cluster and login, and returns the line for standard error.
 func setUndo(cmd *cobra.Command, env *cli.Env, plan *dirimport.Plan, arguments ...string) string {
-	words := slices.Concat([]string{"grove"}, typedConnectionFlags(cmd, env), arguments)
+	words := slices.Concat([]string{"grove"}, connectionFlags(cmd, env), arguments)
 	for i, word := range words {
 		if !plainShellWord.MatchString(word) {
 			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
@@ -185,16 +185,21 @@ func setUndo(cmd *cobra.Command, env *cli.Env, plan *dirimport.Plan, arguments .
 
 var plainShellWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// typedConnectionFlags returns the flags on the command line that choose the cluster and the login. It leaves out secrets.
-func typedConnectionFlags(cmd *cobra.Command, env *cli.Env) (words []string) {
+// connectionFlags returns the flags that choose the cluster and the login. It leaves out secrets. It names the profile and
+// the server even if the user has not typed them, because the default profile and the variables can change.
+func connectionFlags(cmd *cobra.Command, env *cli.Env) (words []string) {
+	p := env.Conn.Profile()
+	if p.File != "" {
+		words = []string{"--profile", cmp.Or(p.Name, p.File)}
+	}
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		name, value := flag.Name, flag.Value.String()
 		isLogin := slices.Contains([]string{"user", "token", "auth", "sasl"}, name)
 		switch {
-		case env.Conn.Inherited(name):
+		case env.Conn.Inherited(name) && (name != "server" || p.Serves(value)):
 		case name == "tls":
 			words = append(words, "--tls="+value)
-		case name == "server", name == "profile", strings.HasPrefix(name, "tls-"), isLogin && strings.HasPrefix(value, "@"):
+		case name == "server", strings.HasPrefix(name, "tls-"), isLogin && strings.HasPrefix(value, "@"):
 			words = append(words, "--"+name, value)
 		case name == "user", name == "sasl": // the command prompts for the password
 			user, _, _ := strings.Cut(value, ":")
