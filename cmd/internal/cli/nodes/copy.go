@@ -54,7 +54,7 @@ func moveCommand(env *cli.Env) *cobra.Command {
 		Use:   "mv SOURCE DEST",
 		Short: "Move or rename a subtree, in one transaction",
 		Long: "Create the nodes of SOURCE at DEST, which must not exist, and delete SOURCE in the same transaction. The nodes keep their\n" +
-			"data, ACLs, kinds and counters. The command names the rules, quotas and roles that stay at the old path.\n\n" +
+			"data, ACLs, kinds and counters. The command names the rules, quotas, roles and history policies that stay at the old path.\n\n" +
 			"It changes nothing if SOURCE has ephemeral nodes, keeps changing, or is too large for one transaction.",
 		Example: "  grove mv /shop/prod /shop/live",
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -128,7 +128,18 @@ func TestCopyGivesNoNewReadersInSilence(t *testing.T) {
 		_, err := c.other.Do(c.Context(), sdk.Op{Kind: sdk.OpCountRevisions, Path: "/keys"})
 		c.check(err)
 		c.run("mv /private /keys/p"+ann, 1, "etcd's clients")
-		c.run("cp /public/key /keys/p", 0, "1 created")
+		if out := c.run("cp /public/key /keys/50%25", 0, "1 created"); strings.Contains(out, "warning") {
+			t.Error(out)
+		}
+		c.run("mv /keys/50%25 /keys/50%", 0, "etcd's clients do not see nodes such as /keys/50%,")
+
+		c.create("/outer/keys", "", sdk.ModePersistent)
+		_, err = c.other.Do(c.Context(), sdk.Op{Kind: sdk.OpCountRevisions, Path: "/outer/keys"})
+		c.check(err)
+		c.create("/mixed/first", "open", sdk.ModePersistent)
+		c.create("/mixed/keys", "", sdk.ModePersistent)
+		c.run("create --acl auth::cdrwa /mixed/keys/secret hunter2"+ann, 0, "<nil>")
+		c.run("cp -r /mixed /outer"+ann, 1, "at /outer/keys/secret: etcd's clients")
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/historypolicy"
 	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
@@ -113,10 +114,14 @@ func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid 
 	if cp.Move && top.live != nil {
 		return fmt.Errorf("%s exists, and a move replaces no node", im.Root)
 	}
+	spaces, err := protection.SpaceRoots(ctx, im.Client)
+	if err != nil {
+		return err
+	}
 	var parents []sdk.Op
 	if top.live == nil {
 		if err := timeout.Step(ctx, func(ctx context.Context) (err error) {
-			parents, err = im.readAbove(ctx, plan)
+			parents, err = im.readAbove(ctx, plan, spaces)
 			return err
 		}); err != nil {
 			return err
@@ -128,7 +133,7 @@ func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid 
 			continue
 		}
 		c.From, c.File = c.File, ""
-		if err := c.fixCopy(plan.acls); err != nil {
+		if err := c.fixCopy(plan.acls, slices.Contains(spaces, c.Path)); err != nil {
 			return err
 		}
 		c.fixed, parents = append(parents, c.fixed...), nil
@@ -158,7 +163,7 @@ func (p *Plan) notice(what string, paths []string) {
 }
 
 // readAbove notes the ACL that a new root can inherit, and returns the operations that create its missing parents.
-func (im *Import) readAbove(ctx context.Context, plan *Plan) (ops []sdk.Op, err error) {
+func (im *Import) readAbove(ctx context.Context, plan *Plan, spaces []string) (ops []sdk.Op, err error) {
 	missing, err := sdk.MissingParents(ctx, im.Client, im.Root)
 	if err != nil {
 		return nil, err
@@ -166,6 +171,10 @@ func (im *Import) readAbove(ctx context.Context, plan *Plan) (ops []sdk.Op, err 
 	parent, _ := sdk.SplitPath(im.Root)
 	if len(missing) > 0 {
 		ops = []sdk.Op{{Kind: sdk.OpCheckAbsent, Path: parent}, {Kind: sdk.OpPut, Path: parent}}
+	}
+	if slices.ContainsFunc(missing, func(path string) bool { return slices.Contains(spaces, path) }) {
+		plan.acls[parent] = sdk.OpenACL() // a space inherits no ACL from above
+		return ops, nil
 	}
 	nearest, _ := sdk.SplitPath(append(missing, im.Root)[0])
 	if plan.acls[parent], _, err = im.Client.GetACL(ctx, cmp.Or(nearest, "/")); errors.Is(err, sdk.CodeNoAuth) {
@@ -175,7 +184,7 @@ func (im *Import) readAbove(ctx context.Context, plan *Plan) (ops []sdk.Op, err 
 }
 
 // fixCopy sets the operations of a create or a set, and adds the ACL of a new node to acls. Parents come first.
-func (c *Change) fixCopy(acls map[string][]sdk.ACL) error {
+func (c *Change) fixCopy(acls map[string][]sdk.ACL, beginsSpace bool) error {
 	source, original := c.node.source, c.node.source.original
 	c.fixed = c.ops()
 	if len(source.children) > 0 { // rules take an empty parent for no value
@@ -186,12 +195,15 @@ func (c *Change) fixCopy(acls map[string][]sdk.ACL) error {
 		return nil
 	}
 	parent, _ := sdk.SplitPath(c.Path)
-	acl := acls[parent]
-	if source.ownACL {
+	acl, inherited := acls[parent], acls[parent]
+	if beginsSpace {
+		inherited = sdk.OpenACL()
+	}
+	if source.ownACL || beginsSpace {
 		acl = original.ACL
 	}
 	acls[c.Path] = acl
-	if original.TTL > 0 || original.Container || !slices.Equal(acl, acls[parent]) { // otherwise the put inherits the ACL
+	if original.TTL > 0 || original.Container || !slices.Equal(acl, inherited) { // otherwise the put inherits the ACL
 		if acl == nil || subtree.HidesHashes(acl) {
 			return fmt.Errorf("%s cannot get its ACL: the server hides a part of it, because you may not change it", c.Path)
 		}
@@ -213,6 +225,16 @@ func (im *Import) planDelete(ctx context.Context, plan *Plan, zxid int64) error 
 	left, err := protection.LeftBehind(ctx, im.Client, s.Paths, func(path string) string { return subtree.Rebase(path, s.Root, im.Root) })
 	if err != nil {
 		return err
+	}
+	var policies []historypolicy.Policy
+	_ = timeout.Step(ctx, func(ctx context.Context) (err error) { // not every user may list them
+		policies, err = historypolicy.List(ctx, im.Client)
+		return err
+	})
+	for _, p := range policies {
+		if protection.StaysBehind(p.Path, s.Root, im.Root) {
+			left = append(left, "the history policy of "+p.Path)
+		}
 	}
 	for _, name := range left {
 		plan.Notices = append(plan.Notices, name+" stays at the old path")

@@ -27,6 +27,9 @@ type Guard struct {
 	Limits string `json:"limits,omitempty"` // of a quota
 }
 
+// quotaFlags turns stored limits into the flags of 'grove quota set'.
+var quotaFlags = strings.NewReplacer("countHardLimit=", "--nodes ", "byteHardLimit=", "--data ", "totalHardLimit=", "--total ")
+
 // String describes the guard. It returns "" for a kind that this release does not know.
 func (g Guard) String() string {
 	switch g.Kind {
@@ -35,7 +38,7 @@ func (g Guard) String() string {
 	case kindSpaceQuota:
 		return fmt.Sprintf("the quota %q of the space at %s", g.Limits, g.Path)
 	case kindQuota:
-		return fmt.Sprintf("the quota %q of %s", g.Limits, g.Path)
+		return fmt.Sprintf("the quota %q of %s", quotaFlags.Replace(g.Limits), g.Path)
 	case kindRule:
 		return fmt.Sprintf("the rule %q for %s", g.Name, g.Path)
 	case kindEncryption:

@@ -3,8 +3,10 @@ package protection
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -33,11 +35,11 @@ func NewReaders(ctx context.Context, from, to Session, copies []Copied) (r Reade
 		after, err = readRights(ctx, to)
 		r.Warnings = append(r.Warnings, "the data gets to another cluster, whose own accounts and roles decide who can read it")
 	}
-	fromKeys, fromErr := isKey(ctx, from, copies[0].From)
-	toKeys, toErr := isKey(ctx, to, copies[0].To)
-	if err := cmp.Or(err, fromErr, toErr); err != nil {
+	if err != nil {
 		return r, err
 	}
+	fromKeys, toKeys := keyRoots{c: from, nodes: map[string]*sdk.Result{}}, keyRoots{c: to, nodes: map[string]*sdk.Result{}}
+	const etcdClients, unchecked, noKey = "etcd's clients, which read keys regardless of ACLs", "unchecked", "no key"
 	told := make(map[string]bool)
 	tell := func(list *[]string, who string, c Copied) { // once for each reader
 		if !told[who] {
@@ -51,16 +53,25 @@ func NewReaders(ctx context.Context, from, to Session, copies []Copied) (r Reade
 				tell(&r.Exposed, entry.Scheme+":"+entry.Shown().ID, c)
 			}
 		}
-		if toKeys && !fromKeys && after.spaceOf(c.To).Name == "" && !Admits(c.FromACL, sdk.OpenACL()[0]) {
-			tell(&r.Exposed, "etcd's clients, which read keys regardless of ACLs", c)
+		if !told[etcdClients] && after.spaceOf(c.To).Name == "" && !Admits(c.FromACL, sdk.OpenACL()[0]) &&
+			toKeys.above(ctx, c.To) != "" && fromKeys.above(ctx, c.From) == "" {
+			tell(&r.Exposed, etcdClients, c)
+		}
+		if !told[noKey] && strings.Contains(c.To, "%") {
+			root := toKeys.above(ctx, c.To)
+			if _, isKey := root.Key(c.To); root != "" && !isKey {
+				told[noKey] = true
+				r.Warnings = append(r.Warnings, "etcd's clients do not see nodes such as "+c.To+", whose path encodes no key: write a % of a key as %25")
+			}
 		}
 		switch space := before.spaceOf(c.From); {
 		case space.Name == "": // only the ACL has protected the original
 		case space.Name != after.spaceOf(c.To).Name:
 			tell(&r.Exposed, "users outside the space "+space.Name, c)
-		case from != to:
+		case from != to, told[unchecked]:
 		case space.ForKeys || !before.caller.Admin && !slices.Contains(before.caller.Owns, space.Name):
-			r.Warnings = []string{"the roles of the space " + space.Name + " may give the data new readers; this login cannot check that"}
+			told[unchecked] = true
+			r.Warnings = append(r.Warnings, "the roles of the space "+space.Name+" may give the data new readers; this login cannot check that")
 		default:
 			for _, role := range before.roles {
 				if reads(role, c.To) && !reads(role, c.From) {
@@ -69,21 +80,49 @@ func NewReaders(ctx context.Context, from, to Session, copies []Copied) (r Reade
 			}
 		}
 	}
-	return r, nil
+	return r, cmp.Or(fromKeys.err, toKeys.err)
 }
 
-// isKey reports whether a path is below the root of etcd's keys.
-func isKey(ctx context.Context, c Session, path string) (found bool, err error) {
-	for i := 1; i < len(path) && !found && err == nil; i++ {
-		if path[i] == '/' {
-			err = ask(ctx, func(ctx context.Context) error {
-				result, err := c.Do(ctx, sdk.Op{Kind: sdk.OpGetNode, Path: path[:i]})
-				found = err == nil && result.Attributes.Revision != 0
+// keyRoots finds the roots of etcd's keys in a cluster. It reads each node at most once.
+type keyRoots struct {
+	c     Session
+	nodes map[string]*sdk.Result // nil for a missing node
+	err   error                  // of the first request that has failed
+}
+
+// above returns the root of etcd's keys above a path, or "".
+func (k *keyRoots) above(ctx context.Context, path string) sdk.KeyRoot {
+	for i := 1; i < len(path) && k.err == nil; i++ {
+		if path[i] != '/' {
+			continue
+		}
+		node, known := k.nodes[path[:i]]
+		if !known {
+			k.err = ask(ctx, func(ctx context.Context) error {
+				result, err := k.c.Do(ctx, sdk.Op{Kind: sdk.OpGetNode, Path: path[:i]})
+				if !errors.Is(err, sdk.CodeNoNode) {
+					node = &sdk.Result{Attributes: result.Attributes}
+				}
 				return err
 			})
+			k.nodes[path[:i]] = node
+		}
+		if node == nil {
+			break
+		} else if node.Attributes.Revision != 0 {
+			return sdk.KeyRoot(path[:i])
 		}
 	}
-	return found, err
+	return ""
+}
+
+// SpaceRoots returns the paths of the spaces that the client may see.
+func SpaceRoots(ctx context.Context, c Session) (paths []string, err error) {
+	r, err := readRights(ctx, c)
+	for _, space := range r.spaces {
+		paths = append(paths, space.Path)
+	}
+	return paths, err
 }
 
 // Admits reports whether an ACL lets the identity of an entry read. If the server hides a digest, the user's name decides.
@@ -109,11 +148,13 @@ func (r rights) spaceOf(path string) (found access.Space) {
 }
 
 // LeftBehind names the spaces, quotas, rules and roles that stay when the nodes at paths move. The first path is their root.
+// It omits a space above that root, with its quota and owners, because a user does not expect a space to follow its child.
 func LeftBehind(ctx context.Context, c Session, paths []string, moved func(path string) string) (names []string, err error) {
 	s, err := readSettings(ctx, c, paths)
 	if err != nil {
 		return nil, err
 	}
+	s.spaces = slices.DeleteFunc(s.spaces, func(space access.Space) bool { return !sdk.Below(space.Path, paths[0]) })
 	for _, g := range s.guards() {
 		if g.Kind != kindRule && g.Kind != kindEncryption && !sdk.Below(moved(paths[0]), g.Path) {
 			names = append(names, g.String())
@@ -127,13 +168,19 @@ func LeftBehind(ctx context.Context, c Session, paths []string, moved func(path 
 	r, err := readRights(ctx, c)
 	for _, role := range r.roles {
 		for _, g := range role.Grants {
-			if sdk.Below(g.Path, paths[0]) || sdk.Below(paths[0], g.Path) && !sdk.Below(moved(paths[0]), g.Path) {
+			ownsAbove := role.Name == access.OwnerRole(r.spaceOf(g.Path).Name) && !sdk.Below(g.Path, paths[0])
+			if !ownsAbove && StaysBehind(g.Path, paths[0], moved(paths[0])) {
 				names = append(names, fmt.Sprintf("the grant %s:%s of the role %s", g.Path, g.Perms, role.Name))
 			}
 		}
 	}
 	slices.Sort(names)
 	return names, err
+}
+
+// StaysBehind reports whether a setting for a subtree stops applying to nodes that move.
+func StaysBehind(setting, from, to string) bool {
+	return sdk.Below(setting, from) || sdk.Below(from, setting) && !sdk.Below(to, setting)
 }
 
 // rights holds the spaces and roles that a client may see.
