@@ -16,12 +16,13 @@ func TestQuotasNameTheLimitAndWhoRaisesIt(t *testing.T) {
 		w.expect(1, "", "create /shop/a 0123456789"+annsLogin, `refused: quota exceeded: the space shop would have 2\d\d bytes, and the limit is 200; `+
 			`delete data, or ask an administrator to run 'grove space set shop --max-bytes SIZE'\n$`)
 		w.works("quota list"+annsLogin, `^PATH +NODES +DATA +TOTAL +SPACE\n/shop +1 +- +\d+ of 200 +shop\n$`)
-		w.works("quota list --json"+annsLogin, `^\[\]\n$`)
+		w.works("quota list --json"+annsLogin, `^note: --spaces adds the quotas of spaces\n\[\]\n$`)
 		w.works("quota list --json --spaces"+annsLogin, `"limit":200},"space":"shop"`)
 		w.works("space set shop --max-bytes none"+adminProfile, "")
+		w.works("quota list --json"+annsLogin, `^\[\]\n$`)
 		w.works("create /shop/a 0123456789"+annsLogin, "")
 		for flag, says := range map[string]string{
-			"--nodes 1": "2 nodes, and the limit is 1; .* --nodes NUMBER",
+			"--nodes 1": "2 nodes, and the limit is 1; .* 'grove quota set /shop/a --nodes NUMBER'",
 			"--data 11": "12 bytes of data, and the limit is 11; .* --data SIZE",
 			"--total 9": `\d+ bytes, and the limit is 9; .* --total SIZE`,
 		} {
@@ -29,6 +30,11 @@ func TestQuotasNameTheLimitAndWhoRaisesIt(t *testing.T) {
 			w.expect(1, "", "create /shop/a/b xy"+annsLogin, `refused: quota exceeded: the subtree "/shop/a" would have `+says)
 			w.works("quota delete /shop/a"+adminProfile, "")
 		}
+
+		w.works("create /shop/$(id)"+annsLogin, "")
+		w.works("quota set /shop/$(id) --nodes 1"+adminProfile, "")
+		w.expect(1, "", "create /shop/$(id)/b"+annsLogin, "'grove quota set PATH --nodes NUMBER'")
+		w.works("quota delete /shop/$(id)"+adminProfile, "")
 
 		w.works("quota set /shop --nodes 1"+adminProfile, "")
 		w.works("role add shop.app /shop/a:crw"+annsLogin, "")
@@ -80,8 +86,8 @@ func TestTopCountsAtAllMembers(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		top := "top --once --interval 20s --server 127.0.0.1:2281" + adminProfile
 		w.works(top, `(?s)counted at n1, n2, n3\n.* n2 +ann\n`)
-		w.works(top+" --json", `"clients":\[\]`)
-		w.works(top+" --json --all-members", `"user":"ann","member":"n2"`)
+		w.works(top+" --json", `^note: counted at only 1 of 3 members; --all-members .*\n.*"clients":\[\]`)
+		w.works(top+" --json --all-members", `^{.*"user":"ann","member":"n2"`)
 		w.kill[2]()
 		time.Sleep(15 * time.Second)
 		w.works(top, `counted at n1, n2\nnot counted at n3: `)
@@ -97,5 +103,19 @@ func TestCommandsNameTheProtocolOfAWrongPort(t *testing.T) {
 			w.expect(1, "", "ls / --server 127.0.0.1:"+port, "speaks HTTP.* the port of listen.zookeeper")
 		}
 		w.expect(1, "", "top --once --admin 127.0.0.1:2181", "This port speaks ZooKeeper's protocol")
+	})
+}
+
+func TestCommandsDoubtASilentPortOfASecureCluster(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := newWorkstation(t)
+		w.startCluster(1, "")
+		const advice = "may speak another protocol: the client port is 2181 by default, or 2281 with TLS"
+		for _, port := range []string{"4768", "9180", "2888"} {
+			w.expect(1, "", "ls /shop --timeout 2s --server 127.0.0.1:"+port, advice)
+		}
+		w.expect(1, "", "login 127.0.0.1:4768", advice)
+		w.expect(1, "", "login 127.0.0.1:9180", advice)
+		w.expect(1, "", "login 127.0.0.1:4769", "refused\n$")
 	})
 }

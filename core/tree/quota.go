@@ -86,7 +86,15 @@ func (w *write) whyOverQuota(path, governed string, there amount, g growth) stri
 	case q.total >= 0:
 		amount, unit, limit, flag = there.total(), "bytes", q.total, "--total SIZE"
 	}
-	return fmt.Sprintf("%s %.300q would have %d %s, and the limit is %d; "+askToRaise, reason, governed, amount, unit, limit, "quota set PATH "+flag)
+	word := "PATH" // for a path that a shell would not take as it is
+	if len(governed) <= 300 && !strings.ContainsFunc(governed, isSpecialInShell) {
+		word = governed
+	}
+	return fmt.Sprintf("%s %.300q would have %d %s, and the limit is %d; "+askToRaise, reason, governed, amount, unit, limit, "quota set "+word+" "+flag)
+}
+
+func isSpecialInShell(r rune) bool {
+	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && !strings.ContainsRune("0123456789_@%+=:,./-", r)
 }
 
 // askToRaise ends the refusal of a quota. It takes the arguments of a command.

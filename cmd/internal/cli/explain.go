@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -59,6 +60,9 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 	case known && !silent && len(status.Warnings) > 0:
 		return fmt.Errorf("%w; %s says: %s", err, status.Node, strings.Join(status.Warnings, "; "))
 	case !known && (!silent || errors.Is(err, client.ErrNoSession)):
+		if errors.Is(err, client.ErrNoSession) && !a.Explicit {
+			err = AdvisePort(err, a.conn.Servers)
+		}
 		if errors.Is(adminErr, ErrAdminOff) {
 			return fmt.Errorf("%w; read the server's log", err)
 		}
@@ -68,6 +72,15 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 		return fmt.Errorf("%w; the server's admin port tells why: name it with --admin HOST:PORT", err)
 	}
 	return err
+}
+
+// AdvisePort extends the error of servers that accept a connection and do not answer, unless they have a usual client port.
+func AdvisePort(err error, servers string) error {
+	servers = parse.WithPorts(servers, parse.PlainPort) + ","
+	if IsUnreachable(err) || strings.Contains(servers, ":"+parse.PlainPort+",") || strings.Contains(servers, ":"+parse.SecurePort+",") {
+		return err
+	}
+	return fmt.Errorf("%w; that port may speak another protocol: the client port is %s by default, or %s with TLS", err, parse.PlainPort, parse.SecurePort)
 }
 
 // speaksHTTP reports whether --server is one address that answers HTTP. An HTTP server takes a ZooKeeper handshake for the

@@ -59,6 +59,9 @@ func topCommand(env *cli.Env) *cobra.Command {
 			}
 			if !cmd.Flags().Changed("all-members") {
 				o.all = !env.Out.JSON && !env.Admin.Explicit
+				if env.Out.JSON && (!env.Admin.Explicit || env.Conn.NamesServers()) {
+					noteOtherMembers(cmd.Context(), env)
+				}
 			}
 			return cli.Fail(runTop(cmd.Context(), env, &o))
 		},
@@ -69,6 +72,15 @@ func topCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().IntVar(&o.rows, "rows", 15, "most clients and most paths in a list")
 	cmd.Flags().StringVar(&o.sort, "sort", "requests", "order of the clients: by requests, bytes or latency")
 	return cmd
+}
+
+// noteOtherMembers says that only one member counts, if the cluster has several.
+func noteOtherMembers(ctx context.Context, env *cli.Env) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if report, _, _ := env.Conn.ClusterReport(ctx); report != nil && len(report.Members) > 1 {
+		env.Out.Notef("note: counted at only 1 of %d members; --all-members counts at all", len(report.Members))
+	}
 }
 
 func runTop(ctx context.Context, env *cli.Env, o *topOptions) error {

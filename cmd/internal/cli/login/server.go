@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
@@ -72,6 +73,8 @@ func (l *login) connect(ctx context.Context, addresses []string) (*server, error
 		return fmt.Errorf("no server answers at %s: %w", strings.Join(addresses, " or "), err)
 	})
 	switch {
+	case cli.IsStarting(err), errors.Is(err, survey.ErrNoReport):
+		return nil, cli.AdvisePort(cli.AdviseTLS(err), s.address)
 	case err != nil:
 		return nil, cli.AdviseTLS(err)
 	case chain == nil:

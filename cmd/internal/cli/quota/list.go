@@ -64,6 +64,10 @@ func listCommand(env *cli.Env) *cobra.Command {
 			subtrees := len(reports)
 			if err == nil && (withSpaces || !env.Out.JSON) {
 				reports, err = appendSpaces(ctx, c, reports)
+			} else if err == nil {
+				if omitted, _ := appendSpaces(ctx, c, nil); len(omitted) > 0 { // the list is complete without this note
+					env.Out.Notef("note: --spaces adds the quotas of spaces")
+				}
 			}
 			if err == nil {
 				err = warnIfSoft(ctx, env.Out, c)
