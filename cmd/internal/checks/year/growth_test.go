@@ -34,14 +34,14 @@ const (
 	descriptors = "open files"
 	files       = "files and directories"
 	snapshot    = "bytes in the newest snapshot"
-	startWork   = "bytes that the start has allocated"
+	startWork   = "allocations of the start"
 )
 
 // cost has a number for each of those names.
 type cost map[string]int64
 
 // noise is how much the numbers may differ without any leak.
-var noise = cost{heap: 640 << 10, natsHeap: 1 << 20, goroutines: 8, descriptors: 8, files: 6, snapshot: 4 << 10, startWork: 4 << 20}
+var noise = cost{heap: 384 << 10, natsHeap: 1 << 20, goroutines: 8, descriptors: 8, files: 6, snapshot: 4 << 10, startWork: 8000}
 
 func TestNothingGrowsWithWhatCameAndWent(t *testing.T) {
 	grove := program.Grove(t)
@@ -50,38 +50,25 @@ func TestNothingGrowsWithWhatCameAndWent(t *testing.T) {
 			m := newMembers(t, grove, 1, shortMemory...)[0]
 			m.start()
 			m.repeat(k, 0, k.n)
-			for range 3 { // these writes also fill the streams, so they have all their files
+			for range 3 { // these writes fill the streams, so they have all their files
 				m.settle()
 			}
-			m.restart()
 			firstStart := m.startCost()
 
 			m.repeat(k, k.n, 2*k.n) // the new process has filled its pools and caches afterwards
-			m.settle()
+			m.replaceLog()
 			before := m.cost()
-			before[snapshot] = 0                                              // it may still have the sessions of revoked tokens, which end with their timeout
-			before[heap] = max(m.heapWithFullCache(), firstStart[heap]+5<<20) // a full cache, if snapshots have emptied it
+			before[snapshot] = 0 // it may still have the sessions of revoked tokens, which end with their timeout
 			m.repeat(k, 2*k.n, 10*k.n)
-			var after, lastStart cost
+			m.replaceLog()
+			var after cost
 			eventually(t, func() error { // some things end after a delay
 				m.settle()
 				after = m.cost()
-				after[heap] = 0
 				return k.compare(before, after)
 			})
-			for range 3 { // further writes would begin a second file of the log, for which a start allocates 64 MiB
-				after[heap] = m.heapWithFullCache()
-				if k.compare(before, after) == nil {
-					break
-				}
-				m.settle()
-			}
-			must(t, k.compare(before, after))
-			eventually(t, func() error { // a start on a busy machine may repeat a step
-				m.restart()
-				lastStart = m.startCost()
-				return k.compare(firstStart, lastStart)
-			})
+			lastStart := m.startCost()
+			must(t, k.compare(firstStart, lastStart))
 			t.Logf("running: %v\nthen: %v\nat a start: %v\nthen: %v", before, after, firstStart, lastStart)
 		})
 	}
@@ -107,19 +94,20 @@ func (m *member) repeat(k kind, from, to int) {
 	must(m.t, group.Wait())
 }
 
-// heapWithFullCache returns the server's heap while the same entries fill its cache of the log, which has 4 MiB.
-// The writes fail, so no stream gets them. A snapshot can empty the cache, so the larger of two numbers counts.
-func (m *member) heapWithFullCache() (largest int64) {
-	for range 2 {
-		for range 80 {
-			_, err := m.session.Set(m.t.Context(), "/missing", make([]byte, 64<<10), sdk.AnyVersion)
-			if !errors.Is(err, sdk.CodeNoNode) {
-				m.t.Fatalf("a write to a missing node: %v", err)
-			}
-		}
-		largest = max(largest, m.liveHeap(""))
+// replaceLog pushes all earlier entries out of the Raft log, which has its own limits and would hide a small leak. The
+// writes fail, so neither the tree nor a stream gets them.
+func (m *member) replaceLog() {
+	for range 140 { // the bytes that the log keeps behind a snapshot, and one file
+		m.failToWrite(1_000_000)
 	}
-	return largest
+	m.settle()
+}
+
+func (m *member) failToWrite(bytes int) {
+	_, err := m.session.Set(m.t.Context(), "/missing", make([]byte, bytes), sdk.AnyVersion)
+	if !errors.Is(err, sdk.CodeNoNode) {
+		m.t.Fatalf("a write to a missing node: %v", err)
+	}
 }
 
 // liveHeap returns the bytes that a process uses. The prefix of its profiles selects it.
@@ -166,6 +154,9 @@ func (m *member) walk() map[string]fs.FileInfo {
 
 // cost measures the server together with its NATS process.
 func (m *member) cost() cost {
+	for range 5 { // so the cache of the log, which a snapshot can empty, always has its 4 MiB
+		m.failToWrite(1_000_000)
+	}
 	c := cost{files: int64(len(m.walk()))}
 	_, c[snapshot] = m.newestSnapshot()
 	for name, prefix := range map[string]string{heap: "", natsHeap: "nats/"} {
@@ -182,9 +173,12 @@ func (m *member) cost() cost {
 	return c
 }
 
-// startCost measures a member that has just started. Unlike CPU time, its allocations hardly depend on the machine's load.
+// startCost restarts the member, and measures it. Unlike CPU time, the number of its allocations hardly depends on the
+// machine's load.
 func (m *member) startCost() cost {
-	work := m.profile("heap?debug=1", `# TotalAlloc = `) + m.profile("nats/heap?debug=1", `# TotalAlloc = `)
+	m.replaceLog()
+	m.restart()
+	work := m.profile("heap?debug=1", `# Mallocs = `) + m.profile("nats/heap?debug=1", `# Mallocs = `)
 	c := m.cost()
 	return cost{startWork: work, heap: c[heap], natsHeap: c[natsHeap], files: c[files]}
 }
