@@ -186,7 +186,7 @@ func (w *write) spaceAffords(path string, g growth) bool {
 	}
 	excess := fmt.Sprintf("would have %d %s, and the limit is %d; ", amount, unit, limit)
 	if root == "" {
-		return w.refuse(path, "quota exceeded: the space's rules, modules or history policies "+excess+"nobody can raise it, so delete some")
+		return w.refuse(path, "quota exceeded: the space's rules, modules or history policies "+excess+"this limit is fixed, so delete some")
 	}
 	name := t.spaceName(root)
 	return w.refuse(path, fmt.Sprintf("quota exceeded: the space %s %s"+askToRaise, name, excess, "space set "+name+" "+flag))

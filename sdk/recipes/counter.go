@@ -46,7 +46,7 @@ func (n *Counter) Add(ctx context.Context, delta int64) (int64, error) {
 	}
 }
 
-// missing is the version of a counter without a node. No node has it, because versions have 32 bits.
+// missing is the version of a counter without a node. It lies outside the 32 bits of real versions.
 const missing int64 = math.MinInt64
 
 func (n *Counter) read(ctx context.Context) (value, version int64, err error) {

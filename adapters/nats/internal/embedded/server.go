@@ -272,7 +272,7 @@ func (c Config) options() (*server.Options, error) {
 		JetStreamLimits: server.JSLimitOpts{DefaultMaxConsumers: MaxConsumers},
 		NoSublistCache:  true, // most subjects are those of paths, and come once
 
-		MaxClosedClients: 1, // by default the server describes the last 10,000 closed connections, which nobody asks for
+		MaxClosedClients: 1, // Grove never reads the descriptions of closed connections, of which the default keeps 10,000
 	}
 	if port == 0 {
 		options.Port = server.RANDOM_PORT
