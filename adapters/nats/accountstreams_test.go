@@ -426,6 +426,9 @@ func TestNewStreamGetsOnlyTheChangesThatItCanKeep(t *testing.T) {
 		for i := range writes {
 			o.write("/red/n", value(i))
 		}
+		for range 2 * writes { // so the search for the team's changes reaches the beginning of the change log
+			o.write("/green", "1")
+		}
 		o.setStream("ann")
 		o.setStream("ben")
 		takes(t, declare(t, o.connect("ben"), "worker"), "created.blue=", "created.blue.early=1")
@@ -444,6 +447,22 @@ func TestNewStreamGetsOnlyTheChangesThatItCanKeep(t *testing.T) {
 		for i := writes - kept; i < writes; i++ {
 			takes(t, worker, "changed.red.n="+value(i))
 		}
+	})
+}
+
+func TestNewStreamOfAQuietTeamHasItsChangesBetweenThoseOfABusyTeam(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		for _, name := range []string{"a", "b"} {
+			o.write("/blue/"+name, "1")
+			for range 6000 {
+				o.write("/red/n", "1")
+			}
+		}
+		o.setStream("ben")
+		worker := declare(t, o.connect("ben"), "worker")
+		o.write("/blue/c", "1")
+		takes(t, worker, "created.blue=", "created.blue.a=1", "created.blue.b=1", "created.blue.c=1")
 	})
 }
 

@@ -14,6 +14,7 @@ type streamFeed struct {
 	*fanout.Feed
 	from, last int64         // the zxids of the changes that the stream has lacked at first
 	passed     *atomic.Int64 // the percentage of those zxids after which the publisher has asked for more
+	earlier    int64         // the percentage that the publisher's earlier feeds have passed
 }
 
 // openFeed returns a feed of host that sleeps while nothing changes that some rights may read. The change log ends at the
@@ -31,14 +32,14 @@ func (r *run) openFeed(ctx context.Context, host sdk.Host, want sdk.Following, r
 	if err != nil {
 		return nil, err
 	}
-	return streamFeed{feed, from, last, passed}, nil
+	return streamFeed{feed, from, last, passed, min(passed.Load(), complete-1)}, nil
 }
 
 // Next implements sdk.Feed.
 func (f streamFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
 	percent := int64(complete)
 	if f.Position() < f.last {
-		percent = (f.Position() - f.from) * complete / (f.last - f.from)
+		percent = f.earlier + (f.Position()-f.from)*(complete-f.earlier)/(f.last-f.from)
 	}
 	f.passed.Store(percent)
 	return f.Feed.Next(ctx, dst)

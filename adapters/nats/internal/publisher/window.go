@@ -1,9 +1,9 @@
 package publisher
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -18,14 +18,14 @@ func (f *follower) skipSurplus(ctx context.Context, stream *jetstream.StreamInfo
 	if !f.Login.erases() || IsUsed(stream) || stream.State.Consumers > 0 && f.owed == nil || stream.Config.MaxBytes <= 0 {
 		return nil
 	}
-	after, skipped, err := f.newestThatFill(ctx, stream.Config.MaxBytes)
+	after, ahead, err := f.newestThatFill(ctx, stream.Config.MaxBytes)
 	if errors.Is(err, sdk.ErrCompacted) { // the stream begins with a snapshot
 		return nil
 	} else if err != nil {
 		return err
 	}
-	if !skipped {
-		f.position = message.After(after) // so the other teams' earlier changes are not read twice
+	f.ahead = ahead
+	if after == 0 {
 		return nil
 	}
 	f.Log.Info("a new stream begins with the newest changes that it can keep", "after", after)
@@ -35,35 +35,63 @@ func (f *follower) skipSurplus(ctx context.Context, stream *jetstream.StreamInfo
 	return err
 }
 
-// newestThatFill returns the last zxid after which the messages have some bytes, or after which all messages are. It reports
-// whether earlier messages exist. The change log can only be read forwards, so it reads ranges of doubling width, the
-// newest range first.
-func (f *follower) newestThatFill(ctx context.Context, bytes int64) (after int64, skipped bool, err error) {
+// newestThatFill returns the last zxid after which the messages have some bytes, or 0 if the stream can keep all messages.
+// It also returns the value of follower.ahead. The change log can only be read forwards, so it reads ranges of doubling width,
+// the newest range first.
+func (f *follower) newestThatFill(ctx context.Context, bytes int64) (after int64, ahead []int64, err error) {
 	status, err := f.Host.Status(ctx)
 	if err != nil || status.Floor > 0 {
-		return 0, false, err
+		return 0, nil, err
 	}
 	type sized struct{ zxid, bytes int64 }
-	format, first := f.Format, status.Last+1
+	format := f.Format
 	format.Reuse = new(message.Message)
-	for until, width := status.Last, int64(1); until > 0 && !skipped && err == nil; until, width = until-width, 2*width {
+	for until, width := status.Last, int64(1); until > 0 && after == 0 && err == nil; until, width = until-width, 2*width {
 		var kept []sized
-		want := f.Filter.Following(max(until-width, 0))
-		want.Details = format.Details
-		err = treeclient.ReadLog(ctx, f.Host, want, until, func(txn *sdk.Transaction) bool {
+		visit := func(txn *sdk.Transaction) bool {
 			f.Filter.trim(txn)
 			var size int64
 			for i := range txn.Changes {
 				size += int64(format.Change(txn, i).LeastBytes())
 			}
 			if size > 0 {
-				kept, bytes, first = append(kept, sized{txn.Zxid, size}), bytes-size, min(first, txn.Zxid)
+				kept, bytes = append(kept, sized{txn.Zxid, size}), bytes-size
 			}
 			for len(kept) > 0 && bytes+kept[0].bytes <= 0 { // the later messages fill the stream
-				after, skipped, bytes, kept = kept[0].zxid, true, bytes+kept[0].bytes, kept[1:]
+				after, bytes, kept = kept[0].zxid, bytes+kept[0].bytes, kept[1:]
 			}
 			return true
-		})
+		}
+		want := f.Filter.Following(max(until-width, 0))
+		want.Details = format.Details
+		err = treeclient.ReadLog(ctx, f.Host, want, until, visit)
+		if errors.Is(err, sdk.ErrCompacted) && len(kept) == 0 { // the range begins before the cluster's first zxid
+			want.From, width = 0, until
+			err = treeclient.ReadLog(ctx, f.Host, want, until, visit)
+		}
+		for _, txn := range kept {
+			ahead = append(ahead, txn.zxid)
+		}
 	}
-	return cmp.Or(after, first-1), skipped, err
+	slices.Sort(ahead)
+	return after, append(ahead, status.Last+1), err
+}
+
+// minJump is the number of zxids that cost more to read than a new feed costs.
+const minJump = 4096
+
+// jump moves the position past the changes of other teams that newestThatFill has read, and reports whether it has done so.
+func (f *follower) jump() bool {
+	for len(f.ahead) > 0 && f.ahead[0] <= f.position.Zxid {
+		f.ahead = f.ahead[1:]
+	}
+	if len(f.ahead) == 0 {
+		f.ahead = nil // frees the memory
+		return false
+	}
+	if f.ahead[0]-f.position.Zxid <= minJump {
+		return false
+	}
+	f.position = message.After(f.ahead[0] - 1)
+	return true
 }
