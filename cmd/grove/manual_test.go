@@ -46,6 +46,27 @@ func TestManualListsEveryPage(t *testing.T) {
 	}
 }
 
+// TestManualHasTheFiguresOfTheREADME: a figure that a new run has replaced must not stay in the README.
+func TestManualHasTheFiguresOfTheREADME(t *testing.T) {
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(readme), "\n## Performance\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	number := regexp.MustCompile(`\d+([.,]\d+)*`)
+	benchmarks, _ := readPage("benchmarks")
+	figures, measured := number.FindAllString(section, -1), number.FindAllString(benchmarks.Text, -1)
+	if len(figures) == 0 {
+		t.Error("the README has no figures")
+	}
+	for _, figure := range figures {
+		if !slices.Contains(measured, figure) {
+			t.Errorf("benchmarks.md lacks the README's figure %s", figure)
+		}
+	}
+}
+
 // Messages and scripts of earlier releases name these pages.
 func TestManualKeepsReleasedPages(t *testing.T) {
 	const released = `applications backup benchmarks cluster commands compare concepts configuration contributing design
