@@ -42,11 +42,12 @@ var kinds = []kind{
 	{name: "tokens", n: 200, use: (*member).useToken},
 	{name: "accounts", n: 100, use: (*member).useAccount},
 	// The cluster remembers the paths of the last access.MaxSpaces removed spaces.
-	{name: "spaces", n: 50, use: (*member).useSpace, keeps: cost{heap: 256, snapshot: 64}},
+	{name: "spaces", n: 50, use: (*member).useSpace, keeps: cost{heap: 256, snapshot: 64, startWork: 32}},
 	{name: "rules", n: 50, use: (*member).useRule},
 	// The cache of compiled code keeps the last 256 modules.
 	{name: "modules", n: 20, use: (*member).useModule, keeps: cost{files: 4}},
-	{name: "logins", n: 60, use: (*member).useNATSLogin},
+	// Grove reuses the NATS account of a login only after a delay, and this test is faster.
+	{name: "logins", n: 60, use: (*member).useNATSLogin, keeps: cost{natsHeap: 20 << 10}},
 	{name: "consumers", n: 50, use: (*member).useConsumer},
 	// Nats-server cannot release an account. So Grove restarts it after about 10,000 of them.
 	{name: "streams", n: 16, use: (*member).useStream, keeps: cost{natsHeap: 64 << 10}},
