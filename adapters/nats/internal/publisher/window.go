@@ -36,8 +36,8 @@ func (f *follower) skipSurplus(ctx context.Context, stream *jetstream.StreamInfo
 }
 
 // newestThatFill returns the last zxid after which the messages have some bytes, or 0 if the stream can keep all messages.
-// It also returns the value of follower.ahead. The change log can only be read forwards, so it reads ranges of doubling width,
-// the newest range first.
+// It also returns the value of follower.ahead. The change log can only be read forwards, so it reads ranges of
+// doubling width, the newest range first.
 func (f *follower) newestThatFill(ctx context.Context, bytes int64) (after int64, ahead []int64, err error) {
 	status, err := f.Host.Status(ctx)
 	if err != nil || status.Floor > 0 {
