@@ -55,11 +55,10 @@ func limitsByMemory(t *testing.T, limit int64) map[string]string {
 			Limit: limit, NATS: nats, Root: fstest.MapFS{}, Runtime: idleRuntime{}, Logger: slog.New(slog.DiscardHandler),
 		})
 	}
-	as := func(value int64, file string, formulas ...string) int64 {
-		source := strings.Join(strings.Fields(sourceText(t, file)), " ") + " "
+	as := func(value int64, dir string, formulas ...string) int64 {
 		for _, formula := range formulas {
-			if !regexp.MustCompile(regexp.QuoteMeta(formula) + `\W`).MatchString(source) {
-				t.Errorf("%s no longer has %q: correct the formula in this test", file, formula)
+			if !packageHas(t, dir, formula) {
+				t.Errorf("%s no longer has %q: correct the formula in this test", dir, formula)
 			}
 		}
 		return value
@@ -69,46 +68,46 @@ func limitsByMemory(t *testing.T, limit int64) map[string]string {
 
 	member := watch(true)
 	capacity, nats := member.Budget(0).Steady, member.NATSLimit()
-	clients := as(limit/4, "core/gate.go", "budget.New(cmp.Or(cfg.ClientMemory, n.memory.own.Load().Limit/4")
+	clients := as(limit/4, "core", "budget.New(cmp.Or(cfg.ClientMemory, n.memory.own.Load().Limit/4")
 	client := budget.New(clients).ClientLimit()
-	read := as(capacity/2*5-capacity, "core/keymemory.go", "capacity/2*5-min(g.gate.Data(), capacity)")
-	past := as(capacity/4, "core/internal/revisions/past.go", "min(k.cfg.Capacity/4")
-	const connected, holdings = "core/internal/gate/connected.go", "core/internal/holdings/limits.go"
+	read := as(capacity/2*5-capacity, "core", "capacity/2*5-min(g.gate.Data(), capacity)")
+	past := as(capacity/4, "core/internal/revisions", "min(k.cfg.Capacity/4")
+	const connected, holdings = "core/internal/gate", "core/internal/holdings"
 	sessions := as(clients/(32<<10), connected, "connectedBytes = 32 << 10", "max(clientMemory/connectedBytes, minConnected)")
 	return map[string]string{
 		"All data (the capacity)":     size(capacity),
 		"Capacity with NATS disabled": size(watch(false).Budget(0).Steady),
-		"Reserve":                     size(as(capacity/10, "core/internal/storage/reserve.go", "reserveShare = 10")),
+		"Reserve":                     size(as(capacity/10, "core/internal/storage", "reserveShare = 10")),
 		"Leases of a user":            size(as(capacity/10, holdings, "UserShare = 10")),
 		"Leases of a group of users":  size(as(capacity/2, holdings, "GroupShare = 2")),
 		"Change log in memory":        size(member.FitFeed(feed.Default().Bytes)),
 		"Instances of all modules":    size(int64(member.InstanceBytes())),
-		"Largest possible write":      size(as(min(limit/16, wire.HighestFrameLimit), "core/internal/gate/large.go", "copies = 16")),
+		"Largest possible write":      size(as(min(limit/16, wire.HighestFrameLimit), "core/internal/gate", "copies = 16")),
 
 		"Memory for all clients":              size(clients),
 		"Memory for one client":               size(client),
-		"Memory for all watches":              size(as(clients/4*3, "sdk/budget/budget.go", "return b.limit / 4 * 3")),
-		"Large requests and replies together": size(as(read/3, "core/memory.go", "math.MaxInt64)) / 3")),
+		"Memory for all watches":              size(as(clients/4*3, "sdk/budget", "return b.limit / 4 * 3")),
+		"Large requests and replies together": size(as(read/3, "core", "math.MaxInt64)) / 3")),
 		"New sessions of a user":              count(as(limit/64/(32<<10), connected, "smallShare = 64")),
 		"Reconnecting sessions of a user":     count(as(sessions+sessions/2, connected, "share+share/2")),
 
-		"Calls and watchers of a connection":            size(as(client/2, "adapters/etcd/internal/client/call.go", "limit := c.all.budget.ClientLimit() / 2")),
-		"Watchers and streams of all users":             size(as(clients/4*3, "adapters/etcd/internal/client/lasting.go", "memory.Limit()/4*3")),
-		"One reply":                                     size(as(min(2*clients, read), "adapters/etcd/internal/client/call.go", "min(2*c.all.budget.Limit()")),
-		"Changed keys in a read at an earlier revision": size(as(past/2*5, "core/internal/revisions/reading.go", "pastRoom() / 2 * 5")),
-		"Revision index in memory": size(as(min(capacity/16, 64<<20), "core/internal/revisions/index.go",
+		"Calls and watchers of a connection":            size(as(client/2, "adapters/etcd/internal/client", "limit := c.all.budget.ClientLimit() / 2")),
+		"Watchers and streams of all users":             size(as(clients/4*3, "adapters/etcd/internal/client", "memory.Limit()/4*3")),
+		"One reply":                                     size(as(min(2*clients, read), "adapters/etcd/internal/client", "min(2*c.all.budget.Limit()")),
+		"Changed keys in a read at an earlier revision": size(as(past/2*5, "core/internal/revisions", "pastRoom() / 2 * 5")),
+		"Revision index in memory": size(as(min(capacity/16, 64<<20), "core/internal/revisions",
 			"indexPerCapacity = 16", "maxIndexMemory = 64 << 20")),
 
-		"Memory set aside for NATS": size(as(min(limit/4, 512<<20), "cmd/internal/system/memlimit/bound.go",
+		"Memory set aside for NATS": size(as(min(limit/4, 512<<20), "cmd/internal/system/memlimit",
 			"min(b.limit/4, mostNATS)", "mostNATS = 512 * mib")),
-		"Account streams in the cluster": count(as(min(limit/(8<<20), access.MaxStreams), "core/streams.go", "limitPerStream = 8 << 20")),
-		"Account streams of a user": count(as(min(limit/(128<<20)-1, access.MaxAccountStreams), "core/streams.go",
+		"Account streams in the cluster": count(as(min(limit/(8<<20), access.MaxStreams), "core", "limitPerStream = 8 << 20")),
+		"Account streams of a user": count(as(min(limit/(128<<20)-1, access.MaxAccountStreams), "core",
 			"limitPerBusyStream = 128 << 20", "limit/limitPerBusyStream-1")),
-		"Subjects of the shared stream":   size(as(nats/2, "adapters/nats/settings.go", "sharedSubjectShare = 2")),
-		"Subjects of an account stream":   size(as(nats/8, "adapters/nats/settings.go", "accountSubjectShare = 8")),
-		"Subjects of all account streams": size(as(nats/4, "adapters/nats/settings.go", "allAccountsSubjectShare = 4")),
-		"Unread messages of all clients":  size(as(nats/2, "adapters/nats/internal/embedded/unread.go", "debug.SetMemoryLimit(-1)/2")),
-		"Replies to accounts":             size(as(nats/8, "adapters/nats/internal/replies/replies.go", "debug.SetMemoryLimit(-1)/8")),
+		"Subjects of the shared stream":   size(as(nats/2, "adapters/nats", "sharedSubjectShare = 2")),
+		"Subjects of an account stream":   size(as(nats/8, "adapters/nats", "accountSubjectShare = 8")),
+		"Subjects of all account streams": size(as(nats/4, "adapters/nats", "allAccountsSubjectShare = 4")),
+		"Unread messages of all clients":  size(as(nats/2, "adapters/nats/internal/embedded", "debug.SetMemoryLimit(-1)/2")),
+		"Replies to accounts":             size(as(nats/8, "adapters/nats/internal/replies", "debug.SetMemoryLimit(-1)/8")),
 
 		"One delete in the change log":         size(feed.Room(feed.Limits{Capacity: capacity}, capacity)),
 		"One delete that a rule validates":     size(feed.Room(feed.Limits{Capacity: capacity}, capacity)),

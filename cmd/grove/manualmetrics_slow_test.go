@@ -124,8 +124,8 @@ func parseExposition(text string) map[string]documentedMetric {
 func describeFrontendMetrics(t *testing.T, all map[string]documentedMetric) {
 	t.Helper()
 	var reported []string
-	for _, file := range []string{"nats/store.go", "nats/metrics.go", "nats/internal/consumers/metrics.go", "etcd/internal/metrics/calls.go"} {
-		for _, found := range regexp.MustCompile(`\{Name: "(\w+)"`).FindAllStringSubmatch(sourceText(t, "adapters/"+file), -1) {
+	for _, dir := range []string{"nats", "nats/internal/consumers", "etcd/internal/metrics"} {
+		for _, found := range regexp.MustCompile(`\{Name: "(\w+)"`).FindAllStringSubmatch(packageSource(t, "adapters/"+dir), -1) {
 			reported = append(reported, found[1])
 		}
 	}

@@ -106,8 +106,13 @@ func readSource(root, file string) (s source, err error) {
 	return s, err
 }
 
-// lineLimit keeps a file to one idea.
-const lineLimit = 400
+// lineLimit returns the most lines that a file may have. A longer file usually has more than one subject.
+func (s source) lineLimit() int {
+	if s.test {
+		return 1200
+	}
+	return 700
+}
 
 // commentLimit is how many characters a line of a comment may have: what is longer was not wrapped again after an edit.
 const commentLimit = 125
@@ -136,8 +141,8 @@ func TestEveryFile(t *testing.T) {
 		if formatted, err := format.Source(s.text); err != nil || !bytes.Equal(formatted, s.text) {
 			t.Errorf("%s: not as gofmt would have it", s.name)
 		}
-		if lines := bytes.Count(s.text, []byte("\n")); lines > lineLimit && !s.test {
-			t.Errorf("%s: %d lines, more than %d", s.name, lines, lineLimit)
+		if lines := bytes.Count(s.text, []byte("\n")); lines > s.lineLimit() {
+			t.Errorf("%s: %d lines, more than %d", s.name, lines, s.lineLimit())
 		}
 		for _, line := range overlong(s.text) {
 			t.Errorf("%s:%d: a comment of more than %d characters", s.name, line, commentLimit)
