@@ -1,10 +1,14 @@
 package http
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/http/internal/lock"
@@ -227,4 +231,205 @@ func (l locks) proclaim(c *call, body *proclamation) (any, error) {
 		return err
 	})
 	return answer, err
+}
+
+// holder is the holder of a lock, or the leader of an election, in an answer.
+type holder struct {
+	Node  string `json:"node"`
+	Token int64  `json:"token"`
+	Lease string `json:"lease,omitempty"`
+	shown
+}
+
+// lockState is the answer to a read of a lock, and the data of the event leader.
+type lockState struct {
+	Path    string  `json:"path"`
+	Holder  *holder `json:"holder"`            // null if the lock is free
+	Waiting *int    `json:"waiting,omitempty"` // not in an event
+}
+
+func stateOf(path string, h lock.Holder) lockState {
+	if h.Node == "" {
+		return lockState{Path: path}
+	}
+	return lockState{Path: path, Holder: &holder{h.Node, h.Token, leaseID(h.Lease), show(h.Data, false)}}
+}
+
+// getHolder includes every acknowledged write, also without the parameter sync.
+func (l locks) getHolder(c *call, path string) (any, error) {
+	var h lock.Holder
+	err := onLock(c, lock.Contender{Path: path}, func(s lock.Session) (err error) {
+		h, err = lock.Read(c.ctx, s, path)
+		return err
+	})
+	state := stateOf(path, h)
+	state.Waiting = &h.Waiting
+	return state, err
+}
+
+// observe sends the leader as a server-sent event, and again whenever the leader or its data has changed. When the server
+// can no longer know the leader, it sends the event unavailable and ends the stream.
+func (l locks) observe(c *call, path string) (any, error) {
+	ctx, leave := c.lasting()
+	defer leave()
+	var last []byte // the data of the last event
+	err := onLock(c.until(ctx), lock.Contender{Path: path}, func(s lock.Session) error {
+		return lock.Observe(ctx, s, path, heartbeat, func(h lock.Holder) error {
+			if err := c.account.charge(ctx, sdk.ForWork, replyFactor*len(h.Data)); err != nil {
+				return err
+			}
+			state, err := c.account.marshal(ctx, stateOf(path, h))
+			if err != nil {
+				return err
+			}
+			if last == nil {
+				c.beginEvents()
+			}
+			event := ":\n\n" // a comment keeps the connection in use
+			if !bytes.Equal(state, last) {
+				if err := c.account.keep(ctx, sdk.ForWork, len(state)-len(last)); err != nil {
+					return err
+				}
+				event, last = "event: leader\ndata: "+string(state)+"\n\n", state
+			}
+			return c.writeEvents([]byte(event))
+		})
+	})
+	if ctx.Err() != nil {
+		err = sentAway(ctx)
+	}
+	if last == nil {
+		return nil, err
+	}
+	c.askToReconnect(explained(err))
+	return nil, nil
+}
+
+// The list of locks has at most so many, with so many contenders each, and looks at so many leases.
+const (
+	mostLocks      = 500
+	mostContenders = 50
+	mostLeases     = 5000
+)
+
+// contender is a session or a lease that holds a lock or waits for it. Of a private node only the first three are known.
+type contender struct {
+	Node    string `json:"node"`
+	Holds   bool   `json:"holds"`
+	Shared  bool   `json:"shared"`
+	Session string `json:"session,omitempty"`
+	Lease   string `json:"lease,omitempty"`
+	Since   int64  `json:"since,omitempty"` // when it entered the queue, milliseconds since 1970
+}
+
+// queue is one lock in the list.
+type queue struct {
+	Path       string      `json:"path"`
+	Holding    int         `json:"holding"`
+	Waiting    int         `json:"waiting"`
+	Contenders []contender `json:"contenders"`
+}
+
+// lockList is the answer with all locks.
+type lockList struct {
+	Locks    []queue `json:"locks"`
+	Complete bool    `json:"complete"` // false if ACLs hide some locks or leases, or a limit is reached
+}
+
+// getLocks answers with the nodes below which sessions or leases have numbered nodes.
+func (l locks) getLocks(c *call) (any, error) {
+	if err := c.syncOnce(); err != nil {
+		return nil, err
+	}
+	owned, complete, err := leasedNodes(c)
+	if err != nil {
+		return nil, err
+	}
+	sessions, err := l.sessions.all(c)
+	if err != nil {
+		return nil, err
+	}
+	for i := range sessions {
+		owned = append(owned, sessions[i].Ephemerals...)
+	}
+	view, err := viewOf(c)
+	if err != nil {
+		return nil, err
+	}
+	parents := make(map[string]bool)
+	for _, path := range owned {
+		if parent, name := sdk.SplitPath(path); lock.MayContend(name) && !view.hides(path) {
+			parents[cmp.Or(parent, "/")] = true
+		}
+	}
+	list := lockList{Locks: []queue{}, Complete: complete && len(parents) <= mostLocks}
+	for _, path := range slices.Sorted(maps.Keys(parents))[:min(len(parents), mostLocks)] {
+		m, err := c.do(sdk.Op{Kind: sdk.OpGetChildren, Path: path})
+		if isHiddenOrGone(m.Code) {
+			list.Complete = list.Complete && m.Code != sdk.CodeNoAuth
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		q, err := queueOf(c, path, lock.Queue(m.Result.Children))
+		if err != nil {
+			return nil, err
+		}
+		if len(q.Contenders) > 0 {
+			list.Locks = append(list.Locks, q)
+		}
+	}
+	return list, nil
+}
+
+func isHiddenOrGone(code sdk.Code) bool {
+	return code == sdk.CodeNoAuth || code == sdk.CodeNoNode || code == sdk.CodeNoLease
+}
+
+// leasedNodes returns the paths that are attached to the leases which the caller may use, and whether these are all leases.
+func leasedNodes(c *call) (paths []string, complete bool, err error) {
+	all, err := c.do(sdk.Op{Kind: sdk.OpGetChildren, Path: sdk.LeasesRoot})
+	if isHiddenOrGone(all.Code) {
+		return nil, all.Code != sdk.CodeNoAuth, nil
+	}
+	names := all.Result.Children
+	complete = len(names) <= mostLeases
+	for _, name := range names[:min(len(names), mostLeases)] {
+		id, _ := strconv.ParseInt(name, 10, 64) // only the server names these nodes
+		m, err := c.do(sdk.Op{Kind: sdk.OpGetLease, Lease: id, Version: sdk.AnyVersion})
+		if err != nil && !isHiddenOrGone(m.Code) {
+			return nil, false, err
+		}
+		paths, complete = append(paths, m.Result.Children...), complete && m.Code != sdk.CodeNoAuth
+	}
+	return paths, complete, err
+}
+
+// queueOf counts the contenders of a lock, and finds the owners of the first ones.
+func queueOf(c *call, path string, entries []lock.Entry) (queue, error) {
+	q := queue{Path: path}
+	for i, e := range entries {
+		if e.Holds {
+			q.Holding++
+		} else {
+			q.Waiting++
+		}
+		if i >= mostContenders {
+			continue
+		}
+		one := contender{Node: sdk.JoinPath(path, e.Name), Holds: e.Holds, Shared: e.Shared}
+		m, err := c.do(sdk.Op{Kind: sdk.OpGetNode, Path: one.Node})
+		if err != nil && !isHiddenOrGone(m.Code) {
+			return q, err
+		}
+		if err == nil {
+			one.Since, one.Lease = m.Result.Stat.Ctime, leaseID(m.Result.Attributes.Lease)
+		}
+		if owner := m.Result.Stat.EphemeralOwner; owner != 0 && one.Lease == "" {
+			one.Session = sessionID(owner)
+		}
+		q.Contenders = append(q.Contenders, one)
+	}
+	return q, nil
 }

@@ -95,3 +95,17 @@ type outcome struct {
 	Path string `json:"path"`
 	Stat *stat  `json:"stat,omitempty"`
 }
+
+// failureOfChange returns the error of an operation in a transaction. For an exact check it says what has not held.
+func failureOfChange(c *jsonop.Change, code sdk.Code, op *sdk.Op) *failure {
+	f := answered(code, subject(op, code)).(*failure)
+	switch {
+	case c.Token != "" && (code == sdk.CodeBadVersion || code == sdk.CodeNoNode):
+		return errNotHolder(op.Path + ": the holder with this token has lost the lock")
+	case c.Mzxid != "" && code == sdk.CodeBadVersion:
+		f.message = op.Path + ": mzxid does not match"
+	case c.Since != "" && code == sdk.CodeBadVersion:
+		f.message = op.Path + ": the subtree has changed"
+	}
+	return f
+}

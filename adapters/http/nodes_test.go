@@ -3,11 +3,13 @@ package http_test
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
@@ -180,5 +182,145 @@ func TestPermissions(t *testing.T) {
 		alice.ask("PUT", "/v1/acl", `{"path":"/mine","acl":[{"perms":"r","scheme":"world","id":"anyone"}],"version":0}`, nil)
 		bob.ask("GET", "/v1/node?path=/mine", "", nil)
 		a.as("super", "admin").ask("PUT", "/v1/node", `{"path":"/mine","data":"y"}`, nil)
+	})
+}
+
+// TestNewNodesStayPrivate: no request without an ACL makes an open node below a private parent, whether or not the caller
+// sees all of the parent's ACL.
+func TestNewNodesStayPrivate(t *testing.T) {
+	for _, perms := range []string{"cdrwa", "cdrw"} { // only an administrator sees the hash
+		t.Run(perms, func(t *testing.T) {
+			simtest.Run(t, func(t *testing.T) {
+				anyone := serve(t, open(t, core.Config{}), http.Config{})
+				ann := anyone.as("ann", "secret")
+				ann.ask("POST", "/v1/node", `{"path":"/p","acl":[{"perms":"`+perms+`","scheme":"auth","id":""}]}`, nil)
+				var sequential struct{ Path string }
+				var lock, leader hold
+				zxid := ann.write("POST", "/v1/node", `{"path":"/p/node"}`)
+				ann.ask("POST", "/v1/node", `{"path":"/p/n-","mode":"sequential"}`, &sequential)
+				ann.ask("POST", "/v1/node", `{"path":"/p/ttl","mode":"ttl","ttl":60000}`, nil)
+				ann.ask("POST", "/v1/node", `{"path":"/p/container","mode":"container"}`, nil)
+				ann.ask("PUT", "/v1/data?path=/p/put/child&create=true", "x", nil)
+				if later := ann.write("POST", "/v1/multi", `{"ops":[{"op":"create","path":"/p/m"},{"op":"create","path":"/p/m/child"}]}`); zxid <= 0 || later <= zxid {
+					t.Errorf("the writes have the zxids %d and %d", zxid, later)
+				}
+				ann.ask("POST", "/v1/lock", `{"path":"/p/locks/a","lease":"`+ann.lease()+`"}`, &lock)
+				ann.ask("POST", "/v1/election", `{"path":"/p/leader","lease":"`+ann.lease()+`"}`, &leader)
+				for _, path := range []string{
+					"/p/node", sequential.Path, "/p/ttl", "/p/container", "/p/put", "/p/put/child", "/p/m", "/p/m/child",
+					"/p/locks", "/p/locks/a", lock.Node, "/p/leader", leader.Node,
+				} {
+					ann.ask("GET", "/v1/node?path="+path, "", nil)
+					anyone.fails("GET", "/v1/node?path="+path, "", 403, "NoAuth")
+				}
+				ann.fails("POST", "/v1/node", `{"path":"/p/node"}`, 409, "NodeExists")
+				ann.fails("POST", "/v1/node", `{"path":"/p/none/a"}`, 404, "NoNode")
+				ann.fails("POST", "/v1/node", `{"path":"/p/a","acl":[]}`, 400, "InvalidACL")
+				anyone.fails("POST", "/v1/node", `{"path":"/p/a"}`, 403, "NoAuth")
+				if message := anyone.fails("POST", "/v1/node", `{"path":"/p/a","mode":"container"}`, 403, "NoAuth"); !strings.Contains(message, "ACL of /p") {
+					t.Error(message)
+				}
+				ann.ask("POST", "/v1/node", `{"path":"/p/open","acl":[{"perms":"r","scheme":"world","id":"anyone"}]}`, nil)
+				anyone.ask("GET", "/v1/node?path=/p/open", "", nil)
+			})
+		})
+	}
+}
+
+func TestTheAnswerToAWriteHasItsWarnings(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{}).as("ann", "secret")
+		a.ask("POST", "/v1/multi", `{"ops":[{"op":"create","path":"/grove"},{"op":"create","path":"/grove/validators"}]}`, nil)
+		await(t, func() bool { // until the cluster has its feature level
+			const rule = `{"paths":["/p/*"],"mode":"warn","cel":"path != '/p/old'","message":"outdated"}`
+			return a.send("POST", "/v1/node", `{"path":"/grove/validators/r","data":`+strconv.Quote(rule)+`}`).status < 300
+		})
+		a.ask("POST", "/v1/node", `{"path":"/p","acl":[{"perms":"cdrw","scheme":"auth","id":""}]}`, nil)
+		for _, c := range []struct {
+			method, address, body string
+			op                    int
+		}{
+			{"POST", "/v1/node", `{"path":"/p/old"}`, 0},
+			{"PUT", "/v1/data?path=/p/old", "x", 0},
+			{"DELETE", "/v1/node?path=/p/old", "", 0},
+			{"POST", "/v1/multi", `{"ops":[{"op":"create","path":"/p/new"},{"op":"create","path":"/p/old"}]}`, 1},
+		} {
+			var got struct{ Warnings []sdk.Warning }
+			a.ask(c.method, c.address, c.body, &got)
+			if want := (sdk.Warning{Validator: "r", Reason: "/p/old: outdated", Op: c.op, Path: "/p/old"}); len(got.Warnings) != 1 || got.Warnings[0] != want {
+				t.Errorf("%s %s: %+v", c.method, c.address, got)
+			}
+		}
+	})
+}
+
+const onlyCreator = `"acl":[{"perms":"cdrwa","scheme":"auth","id":""}]`
+
+// has sends a request that must succeed with an answer that contains all the parts.
+func (a *api) has(method, address, body string, parts ...string) {
+	a.t.Helper()
+	got := a.send(method, address, body)
+	if got.status >= 300 || slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(got.text, part) }) {
+		a.t.Errorf("%s %s %s: %d %s, want %q", method, address, body, got.status, got.text, parts)
+	}
+}
+
+// write sends a write, and returns its zxid.
+func (a *api) write(method, address, body string) int64 {
+	a.t.Helper()
+	var done struct{ Zxid int64 }
+	a.ask(method, address, body, &done)
+	return done.Zxid
+}
+
+func TestPutCreatesParentsAndOneDeleteRemovesThem(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		ann := a.as("ann", "secret")
+		a.fails("PUT", "/v1/node", `{"path":"/a/b/c","data":"x"}`, 404, "NoNode")
+		a.has("PUT", "/v1/node", `{"path":"/a/b/c","data":"x","create":true}`, `"version":0`)
+		a.has("PUT", "/v1/data?path=/a/b/c&create=true", "y", `"version":1`)
+		a.has("PUT", "/v1/node", `{"path":"/a/q/","create":true,"mode":"sequential"}`, `"/a/q/0000000000"`)
+		ann.ask("PUT", "/v1/node", `{"path":"/a/ann","create":true,`+onlyCreator+`}`, nil)
+		ann.ask("PUT", "/v1/data?path=/a/ann/secret&create=true", "s", nil)
+		a.fails("GET", "/v1/node?path=/a/ann/secret", "", 403, "NoAuth")
+
+		a.fails("DELETE", "/v1/node?path=/a", "", 409, "NotEmpty")
+		a.fails("DELETE", "/v1/node?path=/a&recursive=true", "", 403, "NoAuth")
+		a.has("GET", "/v1/node?path=/a/b/c", "", `"data":"y"`)
+		s := a.watch("pattern=/a/b/**", "")
+		s.want("ready", "")
+		ann.ask("DELETE", "/v1/node?path=/a&recursive=true", "", nil)
+		s.want("change", "deleted /a/b/c, deleted /a/b")
+	})
+}
+
+func TestExactChecksStopStaleWrites(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		guarded := func(check string, args ...any) string {
+			return `{"ops":[{"op":"check",` + fmt.Sprintf(check, args...) + `},{"op":"put","path":"/out/x"}]}`
+		}
+		first := a.write("PUT", "/v1/data?path=/app/a&create=true", "1")
+		a.ask("POST", "/v1/multi", guarded(`"path":"/app/a","mzxid":%d`, first), nil)
+		a.ask("POST", "/v1/multi", guarded(`"path":"/app","unchanged_since":%d`, first), nil)
+		a.ask("POST", "/v1/multi", guarded(`"path":"/app/b","absent":true`), nil)
+
+		a.ask("POST", "/v1/multi", `{"ops":[{"op":"delete_tree","path":"/out"},{"op":"delete","path":"/app/a"},{"op":"put","path":"/app/a"}]}`, nil)
+		a.fails("POST", "/v1/multi", guarded(`"path":"/app/a","mzxid":%d`, first), 412, "BadVersion")
+		a.fails("POST", "/v1/multi", guarded(`"path":"/app","unchanged_since":%d`, first), 412, "BadVersion")
+		a.fails("POST", "/v1/multi", guarded(`"path":"/app/a","absent":true`), 409, "NodeExists")
+		a.fails("GET", "/v1/node?path=/out", "", 404, "NoNode")
+	})
+}
+
+func TestPagesOfChildrenHaveTheDataThatTheCallerMayRead(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		a.as("ann", "secret").ask("POST", "/v1/multi", `{"ops":[{"op":"put","path":"/p/a","data":"1"},
+		{"op":"put","path":"/p/b","data":"2",`+onlyCreator+`},{"op":"put","path":"/p/c","data_base64":"/w=="}]}`, nil)
+		a.has("GET", "/v1/children?path=/p&data=true&limit=2", "",
+			`"children":["a","b"]`, `"next":"b"`, `{"path":"/p/a","data":"1","stat":{`, `{"path":"/p/b","error":"NoAuth"}`)
+		a.has("GET", "/v1/children?path=/p&data=true&after=b", "", `"children":["c"],"zxid"`, `"data_base64":"/w=="`)
 	})
 }

@@ -1,14 +1,19 @@
 package http
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"unicode/utf8"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -137,4 +142,94 @@ func (c *call) fail(err error, f *failure) {
 // the console's logout. Without TLS it sends Sec-Fetch-Mode only to its own machine.
 func isFromPage(r *http.Request) bool {
 	return r.Header.Get("Sec-Fetch-Mode") != "" || r.Header.Get("Grove-Console") != ""
+}
+
+// stat has ZooKeeper's names for the fields of a Stat. The owner is a text, because JavaScript rounds numbers of that size.
+type stat struct {
+	Czxid          int64  `json:"czxid"`
+	Mzxid          int64  `json:"mzxid"`
+	Ctime          int64  `json:"ctime"`
+	Mtime          int64  `json:"mtime"`
+	Version        int32  `json:"version"`
+	Cversion       int32  `json:"cversion"`
+	Aversion       int32  `json:"aversion"`
+	EphemeralOwner string `json:"ephemeralOwner"`
+	DataLength     int32  `json:"dataLength"`
+	NumChildren    int32  `json:"numChildren"`
+	Pzxid          int64  `json:"pzxid"`
+}
+
+func statOf(s *sdk.Stat) stat {
+	return stat{
+		s.Czxid, s.Mzxid, s.Ctime, s.Mtime, s.Version, s.Cversion, s.Aversion, sessionID(s.EphemeralOwner),
+		s.DataLength, s.NumChildren, s.Pzxid,
+	}
+}
+
+// sessionID writes the id of a session as ZooKeeper's tools do.
+func sessionID(id int64) string { return fmt.Sprintf("%#x", uint64(id)) }
+
+// shown is the data of a node in an answer, which has exactly one of these two keys.
+type shown struct {
+	Data   any `json:"data,omitempty"`
+	Base64 any `json:"data_base64,omitempty"`
+}
+
+// null is the data of a node that has none, which differs from empty data.
+var null = json.RawMessage("null")
+
+// show puts data into an answer: as text if all of it is text, unless the caller wants base64.
+func show(data []byte, base64 bool) shown {
+	switch {
+	case data == nil:
+		return shown{Data: null}
+	case base64 || !utf8.Valid(data):
+		return shown{Base64: data}
+	}
+	return shown{Data: jsonsize.Text(data)}
+}
+
+// mostWarnedWrites is the number of a request's writes whose warnings its answer has.
+const mostWarnedWrites = 16
+
+// warnings collects the warnings of rules about the writes of one request.
+type warnings struct {
+	mu    sync.Mutex      // guards lists; a task may write from several goroutines
+	lists [][]sdk.Warning // not copied, because sdk.DoInheriting renumbers their operations later
+}
+
+func (w *warnings) add(reply *sdk.Message) {
+	if len(reply.Result.Warnings) == 0 {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.lists) < mostWarnedWrites {
+		w.lists = append(w.lists, reply.Result.Warnings)
+	}
+}
+
+// addTo adds the key warnings to an object in JSON, if there are some.
+func (w *warnings) addTo(object []byte) []byte {
+	if w == nil {
+		return object
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.lists) == 0 || !bytes.HasPrefix(object, []byte(`{"`)) {
+		return object
+	}
+	list, _ := json.Marshal(slices.Concat(w.lists...)) // text and numbers cannot fail
+	return slices.Concat(object[:len(object)-1], []byte(`,"warnings":`), list, []byte("}"))
+}
+
+// takeTexts removes the warnings, and returns them for an answer whose key warnings has texts.
+func (w *warnings) takeTexts() (texts []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, each := range slices.Concat(w.lists...) {
+		texts = append(texts, "warning of "+each.Validator+": "+each.Path+": "+strings.TrimPrefix(each.Reason, each.Path+": "))
+	}
+	w.lists = nil
+	return texts
 }

@@ -8,12 +8,14 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/internal/accept"
 	"github.com/grove-coordination/grove/adapters/internal/linger"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 var (
@@ -147,4 +149,20 @@ func (s *Server) changeState(conn net.Conn, state http.ConnState) {
 		}
 	}
 	conn.(*connection).changeState(state)
+}
+
+var _ sdk.Meter = (*Server)(nil)
+
+// Metrics implements sdk.Meter. It returns what each user has at this port.
+func (s *Server) Metrics() []sdk.Metric {
+	h := s.router.Load()
+	if h == nil {
+		return nil
+	}
+	return usage.Metrics(slices.Concat(
+		h.places[streaming].Report().Uses(usage.HTTPWatches),
+		h.places[waiting].Report().Uses(usage.HTTPLockWaits),
+		h.places[plain].Report().Uses(usage.HTTPRequests),
+		h.callers[plain].table.Report().Uses(usage.HTTPLogins),
+	))
 }

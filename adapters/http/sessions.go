@@ -10,6 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http/internal/places"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // The most sessions in an answer, and the most ephemeral nodes of each.
@@ -158,4 +159,169 @@ func endSessionAs(c *call, host sdk.CompleteHost, by sdk.Operator, id int64) err
 		return cmp.Or[error](err, sdk.CodeNoAuth)
 	}
 	return host.EndSession(c.ctx, id)
+}
+
+const (
+	mostWatches = 1000 // in an answer
+	mostParents = 1000 // whose permissions are looked up for an answer
+)
+
+// watched is a watch of a client of this server.
+type watched struct {
+	Path    string `json:"path"`
+	Type    string `json:"type"`
+	Session string `json:"session"`
+}
+
+var watchTypes = map[sdk.WatchType]string{
+	sdk.WatchData: "data", sdk.WatchChildren: "children", sdk.WatchPersistent: "persistent", sdk.WatchRecursive: "recursive",
+}
+
+// getWatches lists the watches of the clients of this server, by path, as far as the caller may know of the nodes.
+func (h *sessions) getWatches(c *call) (any, error) {
+	sessions, err := h.all(c)
+	if err != nil {
+		return nil, err
+	}
+	seer, err := h.newSeer(c)
+	if err != nil {
+		return nil, err
+	}
+	var all []watched
+	for i := range sessions {
+		for _, w := range sessions[i].Watches {
+			if !seer.view.hides(w.Path) {
+				all = append(all, watched{w.Path, watchTypes[w.Type], sessionID(sessions[i].ID)})
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b watched) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Session, b.Session)) })
+	answer := struct {
+		Total   int       `json:"total"`
+		Watches []watched `json:"watches"`
+	}{len(all), []watched{}}
+	for _, w := range all {
+		if len(answer.Watches) == mostWatches || len(seer.answers) >= mostParents {
+			break
+		}
+		may, err := seer.mayList(w.Path)
+		if err != nil {
+			return nil, err
+		}
+		if may {
+			answer.Watches = append(answer.Watches, w)
+		}
+	}
+	return answer, nil
+}
+
+// seer shows sessions and watches as far as a caller may know of them.
+type seer struct {
+	call          *call
+	showAddresses bool
+	me            access.Caller
+	view          view
+	own           int64
+	answers       map[string]sdk.Code // to the caller's reads of nodes
+
+	clients map[int64]sdk.ClientState // by session
+}
+
+func (h *sessions) newSeer(c *call) (*seer, error) {
+	s := &seer{call: c, showAddresses: h.showAddresses, answers: make(map[string]sdk.Code)}
+	var err error
+	if s.me, err = standingOf(c); err != nil {
+		return nil, err
+	}
+	if s.view, err = viewOf(c); err != nil {
+		return nil, err
+	}
+	return s, c.as(func(own *caller) error {
+		s.own = own.session.Info().ID
+		return nil
+	})
+}
+
+func (s *seer) isOperator() bool { return slices.Contains(s.me.Rights, access.RightSessions) }
+
+// hides reports whether a session may be that of another team: it has logged in to another account or has nodes, and the
+// caller's view has none of these nodes. An operator learns of every session, and so does a caller that reads all spaces.
+func (s *seer) hides(state *sdk.SessionState) bool {
+	who := s.clients[state.ID].Who
+	switch {
+	case !s.view.partial, s.isOperator(), slices.ContainsFunc(state.Ephemerals, func(path string) bool { return !s.view.hides(path) }):
+		return false
+	case credentialIn(who) == "":
+		return len(state.Ephemerals) > 0
+	}
+	return !slices.ContainsFunc(who, func(id sdk.Identity) bool {
+		return id.Scheme == sdk.SchemeSASL && slices.Contains(s.me.Accounts, id.ID)
+	})
+}
+
+func (s *seer) show(state *sdk.SessionState) (session, error) {
+	ephemerals := s.view.filter(state.Ephemerals)
+	shown := session{ID: sessionID(state.ID), Timeout: state.Timeout.Milliseconds(), EphemeralCount: len(ephemerals), Ephemerals: []string{}}
+	for _, w := range state.Watches {
+		if !s.view.hides(w.Path) {
+			shown.Watches++
+		}
+	}
+	if !state.Opened.IsZero() {
+		shown.Opened = state.Opened.UnixMilli()
+	}
+	conn, connected := s.clients[state.ID]
+	if connected {
+		shown.Member, shown.Connected = conn.Member, conn.Connected.UnixMilli()
+	}
+	known := s.isOperator() || state.ID == s.own
+	for _, id := range conn.Who {
+		switch {
+		case id.Scheme != "ip" && known:
+			shown.Who = append(shown.Who, names([]sdk.Identity{id})...)
+		case id.Scheme == "ip" && (known || s.showAddresses):
+			shown.Address = id.ID
+		}
+	}
+	for _, path := range ephemerals {
+		if len(shown.Ephemerals) == mostEphemerals {
+			break
+		}
+		may, err := s.mayList(path)
+		if err != nil {
+			return shown, err
+		}
+		if may {
+			shown.Ephemerals = append(shown.Ephemerals, path)
+		}
+	}
+	return shown, nil
+}
+
+// mayList reports whether the caller may know of a node in its view, because it may list the children of the parent.
+func (s *seer) mayList(path string) (bool, error) {
+	if s.me.Admin || path == "/" {
+		return true, nil
+	}
+	if s.view.partial && (sdk.Below(path, sdk.GroveRoot) || sdk.Below(path, sdk.ZooKeeperRoot)) { // its name may be that of a node in a space
+		if code, err := s.read(path); err != nil || code == sdk.CodeNoAuth {
+			return false, err
+		}
+	}
+	parent, _ := sdk.SplitPath(path)
+	code, err := s.read(parent)
+	return err == nil && code == sdk.OK, err
+}
+
+// read returns the code that the caller gets for a read of a node.
+func (s *seer) read(path string) (sdk.Code, error) {
+	if code, known := s.answers[path]; known {
+		return code, nil
+	}
+	err := s.call.as(func(own *caller) error {
+		m, err := own.do(s.call.ctx, &sdk.Op{Kind: sdk.OpGetData, Path: path})
+		s.answers[path] = m.Code
+		return err
+	})
+	return s.answers[path], err
 }

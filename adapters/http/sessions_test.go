@@ -137,26 +137,6 @@ func TestPrivateLocks(t *testing.T) {
 	})
 }
 
-func TestMembersAndStatus(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		a := serve(t, open(t, core.Config{}), http.Config{Validators: func(bool) any { return []map[string]any{{"name": "v"}} }})
-		for address, want := range map[string]string{
-			"/v1/members":    `"id":"n1"`,
-			"/v1/status":     `"serving":true`,
-			"/v1/whoami":     `"who":["ip:127.0.0.1"]`,
-			"/v1/validators": `"name":"v"`,
-			"/v1/denials":    `"denials":[]`,
-		} {
-			if got := a.send("GET", address, ""); got.status != 200 || !strings.Contains(got.text, want) {
-				t.Errorf("%s: %d %s", address, got.status, got.text)
-			}
-		}
-		if got := a.as("super", "admin").send("GET", "/v1/whoami", ""); !strings.Contains(got.text, `"super":true`) {
-			t.Error(got.text)
-		}
-	})
-}
-
 // TestDenials: the reason of a refused write can quote data, so only those learn of it who can read the node.
 func TestDenials(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
@@ -281,4 +282,125 @@ func TestEventSourceOutlastsTemporaryFailures(t *testing.T) {
 		s.want("ready", "")
 		s.want("change", "created /meanwhile")
 	})
+}
+
+func TestEventsHaveOnlyDataThatTheCallerMayRead(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		ann := a.as("ann", "secret")
+		since := a.write("POST", "/v1/node", `{"path":"/w"}`)
+		a.ask("PUT", "/v1/data?path=/w", "public", nil)
+		for _, name := range []string{"closed", "opened", "replaced"} {
+			ann.ask("POST", "/v1/node", `{"path":"/w/`+name+`","data":"secret `+name+`",`+onlyCreator+`}`, nil)
+			ann.ask("PUT", "/v1/data?path=/w/"+name, "harmless", nil)
+		}
+		ann.ask("PUT", "/v1/acl", `{"path":"/w/opened","acl":[{"perms":"r","scheme":"world","id":"anyone"}]}`, nil)
+		ann.ask("DELETE", "/v1/node?path=/w/replaced", "", nil)
+		a.ask("POST", "/v1/node", `{"path":"/w/replaced"}`, nil)
+		last := a.write("POST", "/v1/node", `{"path":"/w/last"}`)
+		all := func(caller *api, query string) (text string) {
+			s := caller.watch(fmt.Sprintf("since=%d%s", since, query), "")
+			for e := s.next(); e.id != fmt.Sprint(last); e = s.next() {
+				text += e.data
+			}
+			return text
+		}
+		if got := all(a, "&data=true"); strings.Contains(got, "secret") || !strings.Contains(got, `"data":"public"`) ||
+			strings.Contains(got, "/w/closed") || !strings.Contains(got, `"kind":"acl","path":"/w/opened"`) {
+			t.Errorf("without a login: %s", got)
+		}
+		if got := all(ann, "&data=true"); !strings.Contains(got, "secret closed") || !strings.Contains(got, "secret replaced") {
+			t.Errorf("the owner: %s", got)
+		}
+		if got := all(ann, ""); strings.Contains(got, `"data`) {
+			t.Errorf("without the parameter: %s", got)
+		}
+	})
+}
+
+func TestAWatchGetsAGapWhenItsNodesAreHiddenOrRevealed(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		admin := serve(t, open(t, core.Config{}), http.Config{}).admin()
+		bob := admin.addUser("bob")
+		above, beside := bob.watch("pattern=/sh*/**", ""), bob.watch("pattern=/public/**", "")
+		above.want("ready", "")
+		beside.want("ready", "")
+
+		admin.ask("POST", "/v1/spaces", `{"name":"shop","path":"/shop"}`, nil)
+		above.want("gap", "")
+		admin.ask("POST", "/v1/node", `{"path":"/shop/hidden"}`, nil)
+		admin.ask("POST", "/v1/node", `{"path":"/shelf"}`, nil)
+		above.want("change", "created /shelf")
+		admin.ask("PATCH", "/v1/users?name=bob", `{"roles":["shop.owner"]}`, nil)
+		above.want("gap", "")
+		admin.ask("POST", "/v1/node", `{"path":"/shop/seen"}`, nil)
+		above.want("change", "created /shop/seen")
+		admin.ask("PATCH", "/v1/users?name=bob", `{"remove_roles":["shop.owner"]}`, nil)
+		above.want("gap", "")
+		admin.ask("PATCH", "/v1/users?name=bob", `{"roles":["shop.owner"]}`, nil)
+		above.want("gap", "")
+		admin.ask("DELETE", "/v1/spaces?name=shop&force=true", "", nil) // that would close private keys
+		above.want("gap", "")
+
+		admin.ask("POST", "/v1/node", `{"path":"/public"}`, nil)
+		beside.want("change", "created /public")
+	})
+}
+
+func TestAWatchResumesFromBeforeAChangeOfRights(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		admin := serve(t, open(t, core.Config{}), http.Config{}).admin()
+		bob := admin.addUser("bob")
+		admin.ask("POST", "/v1/node", `{"path":"/shelf"}`, nil)
+		admin.ask("POST", "/v1/spaces", `{"name":"shop","path":"/shop"}`, nil)
+		watch := bob.watch("pattern=/sh*/**&since=0", "")
+		watch.want("ready", "")
+		watch.want("change", "created /shelf")
+	})
+}
+
+// olderServer answers as the host of a plugin does at a server of 0.6.0.
+type olderServer struct{ *core.Node }
+
+func (s olderServer) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+	if want.RightsAfter != nil {
+		return nil, sdk.CodeUnimplemented
+	}
+	return s.Node.FollowAs(ctx, who, want)
+}
+
+func (s olderServer) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	if want.RightsAfter != nil {
+		return nil, sdk.CodeUnimplemented
+	}
+	return s.Node.Follow(ctx, want)
+}
+
+// unfilteredHost cannot limit a feed to a reader.
+type unfilteredHost struct{ *core.Node }
+
+func (unfilteredHost) FollowAs(context.Context, []sdk.Identity, sdk.Following) (sdk.Feed, error) {
+	return nil, sdk.CodeUnimplemented
+}
+
+func TestAWatchGetsAGapFromAHostWithoutRightsAfter(t *testing.T) {
+	for name, wrap := range map[string]func(*core.Node) sdk.Host{
+		"older server":    func(n *core.Node) sdk.Host { return olderServer{n} },
+		"unfiltered host": func(n *core.Node) sdk.Host { return unfilteredHost{n} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, func(t *testing.T) {
+				admin := serve(t, wrap(open(t, core.Config{})), http.Config{}).admin()
+				watch := admin.addUser("bob").watch("pattern=/sh*/**", "")
+				watch.want("ready", "")
+				admin.ask("POST", "/v1/spaces", `{"name":"shop","path":"/shop"}`, nil)
+				synctest.Wait()
+				admin.ask("POST", "/v1/node", `{"path":"/shop/hidden"}`, nil)
+				admin.ask("POST", "/v1/node", `{"path":"/shelf"}`, nil)
+				admin.ask("POST", "/v1/node", `{"path":"/shed"}`, nil) // so that the test ends without a gap too
+				watch.want("gap", "")
+				watch.want("change", "created /shelf")
+			})
+		})
+	}
 }

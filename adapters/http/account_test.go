@@ -3,6 +3,7 @@ package http_test
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,56 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
+
+func allocated() uint64 {
+	synctest.Wait()
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return stats.TotalAlloc
+}
+
+// A zero takes six bytes in JSON, and one client may have 4 MiB.
+func TestJSONWithoutRoomIsNeverEncoded(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{ClientMemory: 8 << 20}), http.Config{})
+		a.ask("PUT", "/v1/data?create=true&path=/fits", strings.Repeat("\x00", 400_000), nil)
+		a.ask("GET", "/v1/node?path=/fits", "", nil)
+
+		s := a.watch("pattern=/big/zeros&data=true", "")
+		s.want("ready", "")
+		a.ask("PUT", "/v1/data?create=true&path=/big/zeros", strings.Repeat("\x00", 1_000_000), nil)
+		s.want("gap", "")
+		for _, address := range []string{"/v1/node?path=/big/zeros", "/v1/children?path=/big&data=true", "/v1/snapshot?path=/big"} {
+			wantText(t, a.fails("GET", address, "", 503, "Busy"), "one client may take 4096 KiB")
+			before := allocated()
+			a.begin(get, address)
+			if cost := allocated() - before; cost > 3<<20 {
+				t.Errorf("the refusal of %s allocates %d bytes", address, cost)
+			}
+		}
+	})
+}
+
+// The names of all keys exceed one client's memory.
+func TestAListOfKeysWaitsForMemory(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node := open(t, core.Config{ClientMemory: 1 << 20})
+		a, do := serveKeysOf(t, node)
+		for i := range 150 {
+			do(putKey(fmt.Sprint(i, strings.Repeat("k", 4000))))
+		}
+		other, began := node.ClientBudget().Open("", func(error) {}), time.Now()
+		err := other.Hold().Reserve(t.Context(), sdk.ForWork, 2<<20)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(time.Second, other.Close)
+		a.has("GET", "/v1/keys?limit=1", "", `"key":"0kk`)
+		if time.Since(began) < time.Second {
+			t.Error("the list has not waited")
+		}
+	})
+}
 
 func wantText(t *testing.T, message, part string) {
 	t.Helper()
@@ -89,5 +140,22 @@ func TestWritesElsewhereCostAWatchOnePlaceASecond(t *testing.T) {
 				}
 			}
 		})
+	})
+}
+
+// A write for which the server has no room fails with the reason.
+func TestShortageIsExplained(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		for reason, cfg := range map[string]core.Config{
+			"little memory":        {Memory: func(int64) core.MemoryBudget { return core.MemoryBudget{Limit: 1, Capacity: 1, Steady: 1} }},
+			"of the disk are free": {MinFree: 1 << 62},
+		} {
+			a := serve(t, open(t, cfg), http.Config{})
+			for address, body := range map[string]string{"/v1/node": `{"path":"/a"}`, "/v1/multi": `{"ops":[{"op":"create","path":"/a"}]}`} {
+				if message := a.fails("POST", address, body, 500, "SystemError"); !strings.Contains(message, reason) {
+					t.Errorf("%s: %q does not say %q", address, message, reason)
+				}
+			}
+		}
 	})
 }
