@@ -16,7 +16,7 @@
 // goroutines that all connections share do the writer's work (sharedwriters.go).
 //
 // While the session holds the reader up, a timer answers the pings behind it (earlypings.go), and another goroutine reads
-// ahead to find them (readahead.go).
+// ahead to find them.
 //
 // If the session does not implement sdk.Poller, the writer alone receives messages, through Next.
 //
@@ -25,8 +25,8 @@
 // another goroutine closes the listener and every socket; if the member stops, it first drains them (drain.go).
 // Serve returns when all goroutines have ended.
 //
-// If the client was told of events, the server finds out at the end of the connection which of them it has read (confirm.go
-// and cover.go). Then the reader closes the socket, after the client has closed its side or a short time has passed.
+// If the client was told of events, the server finds out at the end of the connection which of them it has read
+// (confirm.go). Then the reader closes the socket, after the client has closed its side or a short time has passed.
 //
 // # When a connection is closed
 //

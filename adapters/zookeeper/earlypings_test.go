@@ -1,59 +1,100 @@
-package zookeeper_test
+package zookeeper
 
 import (
+	"bytes"
+	"io"
+	"slices"
+	"sync/atomic"
 	"testing"
-	"time"
+	"testing/synctest"
 
-	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/budget"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-func TestPingsOvertakeRequestsThatAreHeldUp(t *testing.T) {
-	const timeout = 6 * time.Second
-	large := sdk.Op{Kind: sdk.OpSetData, Path: "/lock", Data: make([]byte, 100<<10), Version: -1}
-	for name, story := range map[string]struct {
-		node     core.Config
-		requests []sdk.Op
-	}{
-		"throttled": {core.Config{MaxWriteRate: 1}, repeat(20, large)},
-		"password": {
-			core.Config{FileUser: func(string, string) []sdk.Identity { return saslBob }, Logins: interlude(func() { <-time.After(3 * timeout) })},
-			[]sdk.Op{{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: []byte("bob:secret")}, large},
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			simtest.Run(t, func(t *testing.T) {
-				c := dial(t, serving(t, story.node, zookeeper.Config{}))
-				_ = c.socket.SetDeadline(time.Now().Add(time.Hour))
-				c.shake(&wire.ConnectRequest{TimeoutMillis: int32(timeout.Milliseconds())})
-				c.create("/lock", sdk.ModeEphemeral)
-				for i, op := range story.requests {
-					c.ask(int32(i+1), op)
-				}
-				next, pings := int32(1), 0
-				for ; int(next) <= len(story.requests); pings++ {
-					time.Sleep(timeout / 3)
-					sent := time.Now()
-					c.ask(wire.XidPing, sdk.Op{Kind: sdk.OpPing})
-					for h, _ := c.answer(); h.Xid != wire.XidPing; h, _ = c.answer() {
-						if h.Xid != next || h.Code != sdk.OK {
-							t.Fatalf("got %+v, want the reply to %d", h, next)
-						}
-						next++
-					}
-					if took := time.Since(sent); took > timeout/6 {
-						t.Fatalf("a ping has taken %v", took)
-					}
-				}
-				if pings < 5 {
-					t.Errorf("the requests were held up for only %d pings", pings)
-				}
-				c.ask(99, sdk.Op{Kind: sdk.OpExists, Path: "/lock"})
-				c.expectAnswer(99, sdk.OK) // and no second reply to a ping
-			})
-		})
+// heldSession is a session that is held up. Its value says whether it admits pings.
+type heldSession bool
+
+func (heldSession) Busy() bool        { return true }
+func (heldSession) HeldUp() bool      { return true }
+func (s heldSession) AdmitPing() bool { return bool(s) }
+
+// A reply from a member without its lease would let the client trust a lock that it may have lost.
+func TestEarlyPingsAreAnsweredOnceAndOnlyIfAdmitted(t *testing.T) {
+	var sent []byte
+	out := &outlet{stats: new(stats.Conn), atOnce: func(frames []byte) int {
+		sent = append(sent, frames...)
+		return len(frames)
+	}}
+	reply := wire.AppendReply(nil, wire.XidPing, &sdk.Message{Kind: sdk.OpPing})
+	for _, step := range []struct {
+		arrived int64
+		admits  heldSession
+		replies int
+	}{{2, false, 0}, {2, true, 2}, {2, true, 0}, {3, false, 0}, {3, true, 1}} {
+		sent = nil
+		out.answerPings(step.arrived, step.admits)
+		if !bytes.Equal(sent, bytes.Repeat(reply, step.replies)) {
+			t.Errorf("%+v: the client got %d replies", step, len(sent)/len(reply))
+		}
 	}
+}
+
+func TestPingsAreCountedHoweverTheyArrive(t *testing.T) {
+	ping, _ := wire.AppendRequest(nil, wire.XidPing, &sdk.Op{Kind: sdk.OpPing})
+	write, _ := wire.AppendRequest(nil, 1, &sdk.Op{Kind: sdk.OpSetData, Path: "/a", Data: ping})
+	greeting := wire.AppendConnectRequest(nil, &wire.ConnectRequest{LastZxidSeen: int64(sdk.OpPing) << 32})
+	stream := slices.Concat(greeting, ping, write, ping, ping, write, []byte{0x80, 0, 0, 0}, ping, ping)
+	for size := 1; size <= len(stream); size++ {
+		var c pingCounter
+		for part := range slices.Chunk(stream, size) {
+			c.scan(part)
+		}
+		if c.count.Load() != 3 {
+			t.Errorf("%d pings in parts of %d bytes", c.count.Load(), size)
+		}
+	}
+}
+
+func TestReadAheadKeepsItsLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sent := bytes.Repeat([]byte("seven b"), maxAhead/6)
+		var total atomic.Int64
+		var all []*readAhead
+		for _, want := range []int64{maxAhead, totalAhead, totalAhead + ownAhead} {
+			r := newReadAhead(bytes.NewReader(sent), &total)
+			all = append(all, r)
+			r.want(true)
+			synctest.Wait()
+			if got := total.Load(); got < want || got > want+3*aheadChunk {
+				t.Errorf("%d connections hold %d bytes, want %d", len(all), got, want)
+			}
+		}
+		got := make([]byte, 2*ownAhead)
+		if _, err := io.ReadFull(all[2], got); err != nil || !bytes.HasPrefix(sent, got) {
+			t.Errorf("the reader has got other bytes: %v", err)
+		}
+		all[0].close()
+		all[1].close()
+		if total.Load() != 0 {
+			t.Errorf("%d bytes are left", total.Load())
+		}
+	})
+}
+
+func TestReadAheadStaysWithinTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		memory := budget.New(1 << 20)
+		r := newReadAhead(bytes.NewReader(make([]byte, 2<<20)), new(atomic.Int64))
+		r.hold = memory.Open("", nil).Hold()
+		r.want(true)
+		synctest.Wait()
+		held := memory.Used(sdk.ForWork)
+		r.close()
+		if left := memory.Used(sdk.ForWork); held != memory.ClientLimit() || left != 0 {
+			t.Errorf("the connection has held %d bytes, and leaves %d", held, left)
+		}
+	})
 }

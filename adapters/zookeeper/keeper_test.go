@@ -2,11 +2,15 @@ package zookeeper_test
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"log/slog"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
@@ -368,5 +372,194 @@ func TestOneOfManyCreatesANodeThatARuleJudges(t *testing.T) {
 		if stat := clients[0].stat("/w"); stat.Cversion != 20 {
 			t.Errorf("/w has %d changes of its children, want 20", stat.Cversion)
 		}
+	})
+}
+
+// strictHost is a server whose gate requires a login that the frontend does not know of.
+type strictHost struct{ sdk.Host }
+
+func (h strictHost) WrappedHost() sdk.Host { return h.Host }
+
+func (h strictHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	login.Require = sdk.Requirement{Schemes: []string{"sasl"}}
+	return h.Host.Open(ctx, login)
+}
+
+func TestGateRefusesAStrangersQuestionForKeeper(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node, _ := keeperServer(t, core.Config{})
+		address, _ := serve(t, strictHost{node}, zookeeper.Config{})
+		c := connected(t, address)
+		c.must(sdk.CodeNoAuth, getOf(wire.KeeperFlagsPath))
+		c.ask(100, together(sdk.Op{Kind: sdk.OpDelete, Path: "/a"}))
+		c.ask(101, getOf(wire.KeeperVersionPath)) // the look for /keeper is refused too, while the multi may be open
+		if m, _ := c.reply(100, sdk.OpMulti); len(m.Result.Multi) != 1 || m.Result.Multi[0].Code != sdk.CodeNoAuth {
+			t.Errorf("the multi gets %v and %v", m.Code, m.Result.Multi)
+		}
+		if m, _ := c.reply(101, sdk.OpGetData); m.Code != sdk.CodeNoAuth {
+			t.Errorf("the second question gets %v", m.Code)
+		}
+
+		other := connected(t, address)
+		for _, path := range []string{"/a", wire.KeeperFlagsPath, "/a"} {
+			other.must(sdk.CodeAuthRequired, getOf(path))
+		}
+	})
+}
+
+func TestLateQuestionForKeeperDoesNotMakeAClientClickHouse(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		_, address := keeperServer(t, core.Config{})
+		c := connected(t, address)
+		c.must(sdk.CodeNoNode, getOf("/a"))
+		c.reads(wire.KeeperFlagsPath, allKeeperFlags)
+		c.must(sdk.CodeInvalidACL, sdk.Op{Kind: sdk.OpCreate, Path: "/a"})
+	})
+}
+
+// The Go client of 0.4.0 asks for the flags as ClickHouse does, if that is the first read of its program.
+func TestGrovesOwnOperationsKeepTheirCodes(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		_, address := keeperServer(t, core.Config{})
+		put := sdk.Op{Kind: sdk.OpPut, Path: "/leased", Lease: 99}
+		for _, op := range []sdk.Op{{Kind: sdk.OpRenewLease, Lease: 99}, together(put)} {
+			connected(t, address).ends(sdk.CodeNoLease, op)
+			c := connected(t, address).asClickHouse()
+			c.ends(sdk.CodeNoLease, op)
+			c.must(sdk.CodeInvalidACL, sdk.Op{Kind: sdk.OpCreate, Path: "/a"})
+		}
+	})
+}
+
+func TestFullQuotaIsBadArgumentsForClickHouse(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		_, address := keeperServer(t, core.Config{})
+		c, other := connected(t, address).asClickHouse(), connected(t, address)
+		other.create("/full", sdk.ModePersistent)
+		other.create("/zookeeper/quota/full", sdk.ModePersistent)
+		other.must(sdk.OK, sdk.Op{
+			Kind: sdk.OpCreate, Path: "/zookeeper/quota/full/zookeeper_limits", ACL: sdk.OpenACL(), Data: []byte("count=-1,bytes=-1=;countHardLimit=1"),
+		})
+		other.create("/zookeeper/quota/full/zookeeper_stats", sdk.ModePersistent)
+		create := sdk.Op{Kind: sdk.OpCreate, Path: "/full/a", ACL: sdk.OpenACL()}
+		other.ends(sdk.CodeQuotaExceeded, create)
+		c.ends(sdk.CodeBadArguments, create)
+		c.ends(sdk.CodeBadArguments, together(createIfMissing("/full", ""), create))
+	})
+}
+
+func TestClickHouseWithoutARequiredLoginGetsNoAuth(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		address := serving(t, core.Config{}, zookeeper.Config{Require: []string{"digest"}})
+		connected(t, address).must(sdk.CodeNoAuth, getOf(wire.KeeperFlagsPath))
+		connected(t, address).must(sdk.CodeAuthRequired, getOf("/other"))
+		if m, _ := connected(t, address).do(wire.XidGrove, getOf(wire.KeeperFlagsPath)); m.Code != sdk.CodeAuthRequired {
+			t.Errorf("Grove's own client gets %v", m.Code)
+		}
+	})
+}
+
+// ClickHouse logs in before it asks for the flags, so no foreign client may get a code that ClickHouse does not know.
+func TestOnlyGrovesClientIsToldOfTooManySessions(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node, _ := keeperServer(t, core.Config{MaxUserSessions: 1})
+		var log lineCounter
+		address, _ := serve(t, node, zookeeper.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		secret, hash := access.NewToken()
+		for _, r := range []access.Request{{Do: access.AddAccount, Name: "ch"}, {Do: access.AddToken, Name: "ch", TokenHash: hash}} {
+			if _, err := node.Access(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, r); err != nil {
+				t.Fatal(err)
+			}
+		}
+		login := sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeDigest, Data: []byte("ch:" + secret)}
+		connected(t, address).must(sdk.OK, login)
+		time.Sleep(5 * time.Second)
+
+		second := connected(t, address)
+		second.ask(wire.XidAuth, login)
+		second.expectClosed()
+		expectLogged(t, &log, "setting=session.max_per_user")
+		if m, _ := connected(t, address).do(wire.XidGrove, login); m.Code != sdk.CodeQuotaExceeded {
+			t.Errorf("Grove's own client gets %v", m.Code)
+		}
+	})
+}
+
+func expectLogged(t *testing.T, log *lineCounter, words string) {
+	t.Helper()
+	synctest.Wait()
+	if !strings.Contains(log.String(), words) {
+		t.Errorf("the log lacks %q: %s", words, log.String())
+	}
+}
+
+func TestLogNamesTheSettingsThatClickHouseMustTurnOff(t *testing.T) {
+	for version, setting := range map[int32]string{11: "use_xid_64", 12: "pass_opentelemetry_tracing_context"} {
+		simtest.Run(t, func(t *testing.T) {
+			var log lineCounter
+			address, _ := serve(t, newFakeHost(), zookeeper.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+			c := dial(t, address)
+			c.write(wire.AppendConnectRequest(nil, &wire.ConnectRequest{ProtocolVersion: version, TimeoutMillis: 30000}))
+			c.expectClosed()
+			expectLogged(t, &log, setting)
+		})
+	}
+}
+
+func TestKeeperHasLoneChecksAndEmptyACLs(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		_, address := keeperServer(t, core.Config{})
+		c, other := connected(t, address).asClickHouse(), connected(t, address)
+		other.must(sdk.CodeInvalidACL, sdk.Op{Kind: sdk.OpCreate, Path: "/a"})
+		c.ends(sdk.OK, sdk.Op{Kind: sdk.OpCreate, Path: "/a"})
+		c.ends(sdk.OK, together(sdk.Op{Kind: sdk.OpCreateIfNotExists, Path: "/a/b"}))
+		c.ends(sdk.OK, sdk.Op{Kind: sdk.OpSetACL, Path: "/a", Version: sdk.AnyVersion})
+		if acl := other.must(sdk.OK, sdk.Op{Kind: sdk.OpGetACL, Path: "/a/b"}).Result.ACL; !slices.Equal(acl, sdk.OpenACL()) {
+			t.Errorf("the ACL is %v", acl)
+		}
+
+		for want, check := range map[sdk.Code]sdk.Op{sdk.OK: {Path: "/a"}, sdk.CodeBadVersion: {Path: "/a", Version: 1}, sdk.CodeNoNode: {Path: "/x"}} {
+			check.Kind = sdk.OpCheck
+			c.ask(1, check)
+			if h, body := c.answer(); h.Code != want || len(body) != 0 {
+				t.Errorf("a check gets %v and %x, want %v", h.Code, body, want)
+			}
+		}
+		other.must(sdk.CodeUnimplemented, sdk.Op{Kind: sdk.OpCheck, Path: "/a"})
+		other.expectClosed()
+	})
+}
+
+// ClickHouse inserts too many rows at once. It gets a result for each operation, and the server does not decode them.
+func TestLongMultiOfClickHouseIsRefusedCheaply(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		_, address := keeperServer(t, core.Config{Audit: func(*core.Audited) {}})
+		c := connected(t, address).asClickHouse()
+		ops := append(slices.Repeat([]sdk.Op{tryRemove("/a", -1)}, 150_000),
+			createIfMissing("/a", "data"), removeAll("/a", 9), sdk.Op{Kind: sdk.OpSetData, Path: "/a"},
+			sdk.Op{Kind: sdk.OpCreateTTL, Path: "/a", Mode: sdk.ModeTTL, TTL: 1, ACL: sdk.OpenACL()},
+			sdk.Op{Kind: sdk.OpCheckStat, Path: "/a", Stat: new(sdk.Stat)}, sdk.Op{Kind: sdk.OpCheck, Path: "/a"})
+		frame, err := wire.AppendRequest(nil, 100, new(together(ops...)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		c.write(frame)
+		h, body := c.answer()
+		runtime.ReadMemStats(&after)
+		if took := after.TotalAlloc - before.TotalAlloc; took > 20*uint64(len(frame)) {
+			t.Errorf("a request of %d bytes has allocated %d", len(frame), took)
+		}
+		var m sdk.Message
+		err = wire.DecodeReply(h, sdk.OpMulti, body, &m)
+		results := m.Result.Multi
+		if err != nil || len(results) != len(ops) {
+			t.Fatalf("%d results for %d operations: %v, %v", len(results), len(ops), m.Code, err)
+		}
+		if first, last := results[0], results[len(ops)-1]; first.Code != sdk.CodeBadArguments || last.Code != sdk.CodeRuntimeInconsistency {
+			t.Errorf("the results are %v, and in the end %v", first.Code, last.Code)
+		}
+		c.ends(sdk.OK, createIfMissing("/a", ""))
 	})
 }

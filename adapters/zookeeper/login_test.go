@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -280,5 +282,120 @@ func TestWhatTheGuardLearns(t *testing.T) {
 			expect(resumed(t, address, &first.session, 0), false)
 			expect(resumed(t, address, &first.session, created.Zxid), true)
 		}
+	})
+}
+
+// gateless is a host that ignores sdk.Login.Require.
+type gateless struct{ sdk.Host }
+
+func (h gateless) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	login.Require = sdk.Requirement{}
+	return h.Host.Open(ctx, login)
+}
+
+// Only the frontend's Config names the schemes. They hold with the core's gate, and with a host that has none.
+func TestWhichLoginMeetsWhichScheme(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node, _ := open(t, core.Config{FileUser: func(user, _ string) []sdk.Identity { return []sdk.Identity{{Scheme: "sasl", ID: user}} }})
+		password, _ := access.HashPassword("ann", "secret", false)
+		by := sdk.Operator{Identities: []sdk.Identity{sdk.Super, access.KeysFrontend("/etcd")}}
+		for name, root := range map[string]sdk.KeyRoot{"ann": "", "etcd/ann": "/etcd"} {
+			if _, err := node.Access(t.Context(), by, access.Request{Do: access.AddAccount, Keys: root, Name: name, Password: password}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		auth := func(scheme, secret string) func(*client) {
+			return func(c *client) { c.must(sdk.OK, sdk.Op{Kind: sdk.OpAuth, Scheme: scheme, Data: []byte(secret)}) }
+		}
+		logins := map[string]struct {
+			logIn func(*client)
+			meets []string
+		}{
+			"none":                {func(*client) {}, nil},
+			"an invented name":    {auth("digest", "eve:any"), []string{"digest"}},
+			"a wrong password":    {auth("digest", "ann:guess"), []string{"digest"}},
+			"an account":          {auth("account", "ann:secret"), []string{"digest", "sasl"}},
+			"an account's digest": {auth("digest", "ann:secret"), []string{"digest", "sasl"}},
+			"a user of a file":    {auth("account", "fred:any"), []string{"digest", "sasl"}},
+			"a user of keys":      {auth("account", "etcd/ann:secret"), []string{"digest"}},
+			"SASL":                {func(c *client) { c.logIn("bob", "secret") }, []string{"sasl"}},
+		}
+		for _, host := range []sdk.Host{node, gateless{node}} {
+			for _, scheme := range zookeeper.Schemes() {
+				address, stop := serve(t, host, zookeeper.Config{Users: bob, Require: []string{scheme}})
+				for name, login := range logins {
+					c, want := connected(t, address), sdk.CodeAuthRequired
+					if slices.Contains(login.meets, scheme) {
+						want = sdk.OK
+					}
+					login.logIn(c)
+					c.ask(7, sdk.Op{Kind: sdk.OpExists, Path: "/"})
+					if h, _ := c.answer(); h.Code != want {
+						t.Errorf("%T requires %s, and %s gets %v", host, scheme, name, h.Code)
+					}
+				}
+				stop()
+			}
+		}
+	})
+}
+
+// interlude is a guard that does something after a login was checked, and before the session has its identity.
+type interlude func()
+
+func (i interlude) Admit(context.Context, sdk.LoginAttempt, error) error { i(); return nil }
+
+func (interlude) AdmitPassword(context.Context, sdk.LoginAttempt) error { return nil }
+
+var saslBob = []sdk.Identity{{Scheme: "sasl", ID: "bob"}}
+
+func TestReloadDuringALoginBySASL(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node, _ := open(t, core.Config{})
+		var server *zookeeper.Server
+		listener := simtest.Listen(t)
+		server = zookeeper.New(zookeeper.Config{Listener: listener, Users: bob, Logins: interlude(func() {
+			server.SetUsers([]sasl.User{{Name: "bob", Password: "new"}}, nil)
+			node.Revoke(saslBob)
+		})})
+		ctx, stop := context.WithCancel(t.Context())
+		served := make(chan error)
+		go func() { served <- server.Serve(ctx, node) }()
+		defer func() { stop(); <-served }()
+
+		late := connected(t, listener.Addr().String())
+		late.logIn("bob", "secret")
+		late.expectClosed()
+		c := connected(t, listener.Addr().String())
+		c.logIn("bob", "new")
+		c.create("/bob", sdk.ModePersistent)
+	})
+}
+
+func TestReloadDuringALoginWithAPassword(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		var removed, reloads atomic.Bool
+		var node *core.Node
+		node, _ = open(t, core.Config{
+			FileUser: func(string, string) []sdk.Identity {
+				if removed.Load() {
+					return nil
+				}
+				return saslBob
+			},
+			Logins: interlude(func() {
+				if reloads.Load() {
+					removed.Store(true)
+					node.Revoke(saslBob)
+				}
+			}),
+		})
+		address, _ := serve(t, node, zookeeper.Config{})
+		login := sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: []byte("bob:secret")}
+		early := connected(t, address)
+		early.must(sdk.OK, login)
+		reloads.Store(true)
+		connected(t, address).must(sdk.CodeAuthFailed, login)
+		early.expectClosed()
 	})
 }

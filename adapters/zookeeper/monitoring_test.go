@@ -2,8 +2,10 @@ package zookeeper_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"regexp"
 	"strings"
 	"testing"
@@ -231,4 +233,91 @@ func TestWordsOfANode(t *testing.T) {
 			}
 		}
 	})
+}
+
+// surveyedHost knows how its members are, and does not serve.
+type surveyedHost struct{ *fakeHost }
+
+func (surveyedHost) MemberStates(context.Context) []sdk.MemberState {
+	return []sdk.MemberState{
+		{Member: sdk.Member{ID: "n1", Addr: "10.0.0.1:2888", Clients: "10.0.0.1:2181"}, LastIndex: 7},
+		{Member: sdk.Member{ID: "n2", Addr: "10.0.0.2:2888", Observer: true}, Problem: "connection refused"},
+	}
+}
+
+// TestMemb: the members are told without a quorum too, whatever the list of words says. Addresses need the word conf.
+func TestMemb(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		for _, test := range []struct {
+			words       []string
+			admin, peer string
+		}{
+			{nil, "127.0.0.1:9180", "10.0.0.1:2888"},
+			{[]string{"conf"}, "127.0.0.1:9180", "10.0.0.1:2888"},
+			{[]string{}, "", ""},
+		} {
+			address, _ := serve(t, surveyedHost{newFakeHost()}, zookeeper.Config{Words: test.words, About: zookeeper.About{Admin: "127.0.0.1:9180"}})
+			var got zookeeper.ClusterReport
+			text := ask(t, address, "memb")
+			if err := json.Unmarshal([]byte(text), &got); err != nil {
+				t.Fatal(err)
+			}
+			if again, _ := json.Marshal(got); string(again)+"\n" != text {
+				t.Errorf("ClusterReport makes %s of %s", again, text)
+			}
+			if len(got.Members) != 2 || got.Admin != test.admin || got.Members[0].Peer != test.peer || got.Members[0].LastIndex != 7 ||
+				!got.Members[1].Observer || got.Members[1].Problem != "connection refused" {
+				t.Errorf("with the words %q: %+v", test.words, got)
+			}
+		}
+	})
+}
+
+// TestTop: while somebody asks, requests are counted by client and by path. The paths of a multi count, too.
+func TestTop(t *testing.T) {
+	// On real time: on virtual time every latency is 0.
+	host, _ := open(t, core.Config{})
+	server := zookeeper.New(zookeeper.Config{Listener: simtest.Listen(t)})
+	ctx, stop := context.WithCancel(t.Context())
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(ctx, host) }()
+	defer func() { stop(); <-served }()
+	var address string
+	for address == "" {
+		address, _ = server.Ready()
+	}
+	c := connected(t, address)
+	c.must(sdk.OK, sdk.Op{Kind: sdk.OpCreate, Path: "/a", ACL: sdk.OpenACL()})
+
+	count := func(withPaths bool) zookeeper.Top {
+		ctx, enough := context.WithCancel(t.Context())
+		result := make(chan zookeeper.Top, 1)
+		go func() { result <- zookeeper.AdminServer{Plain: server}.Top(ctx, time.Minute, withPaths) }()
+		for range 20 {
+			c.must(sdk.OK, sdk.Op{Kind: sdk.OpGetData, Path: "/a"})
+			c.must(sdk.OK, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpSetData, Path: "/a", Data: make([]byte, 1000), Version: sdk.AnyVersion}}})
+		}
+		enough()
+		return <-result
+	}
+	top := count(true)
+	for len(top.Paths) == 0 || len(top.Clients) == 0 || top.Paths[0].Reads == 0 { // it began too late
+		top = count(true)
+	}
+	if p := top.Paths[0]; p.Path != "/a" || p.Writes == 0 || p.Reads > 20 || p.Writes > 20 || len(top.Paths) != 1 {
+		t.Errorf("paths: %+v", top.Paths)
+	}
+	client := top.Clients[0]
+	if !strings.HasPrefix(client.Address, "127.0.0.1:") || client.Session != c.session.SessionID || client.Requests > 40 || client.Received < 1000 ||
+		client.Sent == 0 || client.Latency <= 0 {
+		t.Errorf("clients: %+v", top.Clients)
+	}
+	parts := client.ReadLatency*float64(client.Reads) + client.WriteLatency*float64(client.Writes)
+	if client.Reads == 0 || client.Reads > 20 || client.Writes > 20 || client.ReadLatency <= 0 || client.WriteLatency <= 0 ||
+		math.Abs(parts-client.Latency*float64(client.Reads+client.Writes)) > 0.01 {
+		t.Errorf("the latencies of reads and writes do not add up: %+v", client)
+	}
+	if top := count(false); top.Paths != nil {
+		t.Errorf("paths without permission: %+v", top.Paths)
+	}
 }

@@ -2,9 +2,12 @@ package zookeeper
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"os"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -57,4 +60,74 @@ func (s *Server) complain(ctx context.Context, c *conn, what string, why error) 
 func isFrameError(err error) bool {
 	frame := new(wire.FrameError)
 	return errors.As(err, &frame)
+}
+
+const (
+	complaintEvery = time.Second
+	maxComplaints  = 1024 // addresses remembered at once
+)
+
+// complaints keeps the log readable: one line a second for each address, and none for more addresses than it can
+// remember.
+type complaints struct {
+	mu   sync.Mutex // guards last
+	last map[string]time.Time
+}
+
+// allow reports whether a line about the address may be written now.
+func (c *complaints) allow(address string, now time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now.Sub(c.last[address]) < complaintEvery {
+		return false
+	}
+	if len(c.last) >= maxComplaints {
+		c.forget(now)
+	}
+	if len(c.last) >= maxComplaints {
+		return false
+	}
+	if c.last == nil {
+		c.last = make(map[string]time.Time)
+	}
+	c.last[address] = now
+	return true
+}
+
+func (c *complaints) forget(now time.Time) {
+	for address, at := range c.last {
+		if now.Sub(at) >= complaintEvery {
+			delete(c.last, address)
+		}
+	}
+}
+
+// settingOf is the configuration key for which a connection or request was refused; "" if no key allows it.
+func settingOf(why error) string {
+	if frame, ok := errors.AsType[*wire.FrameError](why); ok {
+		if frame.Length < 0 || frame.Limit == maxGreeting || frame.Limit == maxWatchesFrame {
+			return ""
+		}
+		return "zookeeper.max_frame"
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](why); ok {
+		return "tls.client_ca"
+	}
+	switch {
+	case errors.Is(why, errTooManyInAll):
+		return "zookeeper.max_connections"
+	case errors.Is(why, errTooManyEach):
+		return "zookeeper.max_per_address"
+	case errors.Is(why, errUserSessions):
+		return "session.max_per_user"
+	case errors.Is(why, errAuthRequired):
+		return "zookeeper.require"
+	case errors.Is(why, errNoKerberos):
+		return "kerberos.keytab"
+	case errors.Is(why, errSlow):
+		return "zookeeper.write_timeout"
+	case errors.Is(why, errHandshakeTLS) && strings.Contains(why.Error(), "client didn't provide a certificate"):
+		return "tls.client_auth" // crypto/tls has no type for this error
+	}
+	return ""
 }
