@@ -19,38 +19,38 @@
 //
 // [Log] opens and closes its parts, and passes each call to one of them. No part knows the Log.
 //
-//	type        file           job
-//	proposals   propose.go     pass the records of this node to its route
-//	router      router.go      make and close routes as the leader changes
-//	proposer    proposer.go    on the leader: pack records into entries
-//	leadership  leadership.go  on the leader: take the streams of the followers, and confirm their reports
-//	raftNode    raftnode.go    start, tune and end hashicorp/raft
-//	fsm         fsm.go         apply committed entries to the machine
-//	reporter    reporter.go    have the leader confirm reports
-//	reads       readindex.go   bring this node up to date without a write
-//	rounds      readrounds.go  group the calls of reads, and let their rounds overlap
-//	quorum      quorum.go      on the leader: prove that it still leads
-//	watchdog    watchdog.go    find troubles
-//	copier      repair.go      copy the state of the leader
-//	pauser      pause.go       halt and resume a node without room
-//	space       space.go       measure the disk
-//	scrubber    scrub.go       find and repair damage
-//	donor       lost.go        give entries to a member that has lost its own
-//	retirement  retirement.go  find out whether a rescue has replaced the cluster
-//	notices     stopnotice.go  tell the other members of a stop and a start
+//	type        job
+//	proposals   pass the records of this node to its route
+//	router      make and close routes as the leader changes
+//	proposer    on the leader: pack records into entries
+//	leadership  on the leader: take the streams of the followers, and confirm their reports
+//	raftNode    start, tune and end hashicorp/raft
+//	fsm         apply committed entries to the machine
+//	reporter    have the leader confirm reports
+//	reads       bring this node up to date without a write
+//	rounds      group the calls of reads, and let their rounds overlap
+//	quorum      on the leader: prove that it still leads
+//	watchdog    find troubles
+//	copier      copy the state of the leader
+//	pauser      halt and resume a node without room
+//	space       measure the disk
+//	scrubber    find and repair damage
+//	donor       give entries to a member that has lost its own
+//	retirement  find out whether a rescue has replaced the cluster
+//	notices     tell the other members of a stop and a start
 //
 // # How a record is written
 //
 //  1. [Log.Propose] takes the record. On the leader it goes to the [proposer]. On a follower it goes to a peer.Forwarder,
 //     which sends it to the leader, where [leadership] passes it to the same proposer.
 //  2. The proposer packs all records that arrive while an entry is being written into the next entry, and gives it to raft.
-//     It may first wait for the writers of the last entry (groupcommit.go). At a distance, entries overlap (overlap.go).
+//     It may first wait for the writers of the last entry. At a distance, entries overlap (pacing.go).
 //  3. Raft appends the entry to the log (disk.Store). At the same time peer.Transport sends it to the followers
 //     (peer/early_append.go).
 //  4. When a majority has written it, raft commits the entry. The leader applies it, and tells the followers that it is
 //     committed (peer/commit_notices.go).
 //  5. The [fsm] of every node unpacks the records and calls Machine.Apply. Only there is the outcome of a record known. A
-//     follower does that while it still writes the entry to its own disk (early_apply.go).
+//     follower does that while it still writes the entry to its own disk ([earlyApply]).
 //
 // # Order and loss
 //
@@ -74,20 +74,20 @@
 //
 // # Damage
 //
-// A running node repairs damaged files from its state in memory (scrub.go). A node that starts and has lost entries gets
-// them from the leader (lost.go).
+// A running node repairs damaged files from its state in memory. A node that starts and has lost entries gets
+// them from the leader (damage.go).
 //
 // # Trouble
 //
 // A heartbeat does not prove that a node is well. So every node has the leader confirm a report twice a second
-// (reporter.go, leadership.go), and a watchdog looks at the disk, the commits and these confirmations (watchdog.go,
-// diagnosis.go). A node with a [Trouble] drops its route, which makes the machine close the connections of its clients. A
+// (reporter.go, leadership.go), and a watchdog looks at the disk, the commits and these confirmations (trouble.go).
+// A node with a [Trouble] drops its route, which makes the machine close the connections of its clients. A
 // leader also falls silent, so that the others elect another one.
 //
 // # Data that cannot be applied
 //
 // A node that cannot read an entry of a newer version, or whose state differs from that of the others, applies nothing more
-// and does not serve. It keeps its log and its vote (halt.go). Another goroutine replaces a wrong state (repair.go).
+// and does not serve. It keeps its log and its vote. Another goroutine replaces a wrong state (halt.go).
 //
 // # Goroutines
 //

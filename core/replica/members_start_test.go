@@ -1,15 +1,23 @@
 package replica
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/hashicorp/raft-wal/fs"
+	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/grove-coordination/grove/core/internal/probe"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
@@ -307,5 +315,366 @@ func TestRejoinIsRefused(t *testing.T) {
 		if got := leader.lists(); !slices.Equal(got, []string{"n1 n2 n3"}) {
 			t.Errorf("the machine got the member lists %q", got)
 		}
+	})
+}
+
+// n3 has missed its own removal and that of n2, and counts n2 as a voter. An empty server gets the name n2, and is admitted
+// by a leader that cannot send it the log. If it voted for n3, the two would overwrite what n1 has committed alone.
+func TestAnEmptyServerElectsNoMemberThatMissedItsRemoval(t *testing.T) {
+	t.Parallel()
+	for name, way := range map[string]struct{ added, joins bool }{
+		"it joins":                      {joins: true},
+		"it is added, and joins":        {added: true, joins: true},
+		"it is added, and has the list": {added: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+				n1, n2, n3 := c.nodes[0], c.nodes[1], c.nodes[2]
+				c.makeLeader(n1)
+				n1.propose(t, "committed by all")
+				c.settle()
+				c.kill(n3)
+				for _, n := range []*testNode{n3, n2} {
+					if _, err := n1.log.members.Remove(soon(t), n.cfg.ID, 0); err != nil {
+						t.Fatal(err)
+					}
+					c.settle()
+				}
+				c.kill(n2)
+				n1.propose(t, "committed by n1 alone")
+				c.wipe(n2)
+				c.net.CutDialed("n1", "n2")
+				c.net.Cut("n1", "n3")
+				if way.added {
+					if _, err := n1.log.members.AddObserver(soon(t), memberAt("n2", "n2"), 0); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if way.joins {
+					n2.cfg.Members, n2.cfg.Join = nil, []string{simnet.Addr("n1")}
+				}
+				c.start(n3)
+				c.start(n2)
+				for range 60 {
+					if pass(500 * time.Millisecond); n3.log.Status().Role == "leader" {
+						t.Fatalf("n3 leads a second cluster:\n%s", c.describe())
+					}
+				}
+
+				// With the log, n2 votes and leads like any member.
+				c.kill(n3)
+				c.net.Heal()
+				c.settle()
+				c.settle()
+				c.makeLeader(n2)
+				n2.propose(t, "committed by both")
+				if got := c.same(); !slices.Equal(got, []string{"committed by all", "committed by n1 alone", "committed by both"}) {
+					t.Errorf("the records are %q", got)
+				}
+			})
+		})
+	}
+}
+
+// A server is admitted, but gets no entry. Started without cluster.join, it begins a new cluster and leads it.
+func TestAnAdmittedServerWithoutALogCanRunAlone(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
+		c.net.CutDialed("n1", "n2")
+		n2 := c.joinObserver("n2", c.nodes[0])
+		c.kill(n2)
+		n2.cfg.Join, n2.cfg.Observer = nil, false
+		c.start(n2)
+		c.settle()
+		n2.propose(t, "alone")
+	})
+}
+
+// uninstall kills all nodes and gives them empty folders. It returns the folders that they had.
+func (c *testNodes) uninstall() (dirs []string) {
+	for _, n := range c.nodes {
+		dirs = append(dirs, n.cfg.Dir)
+		c.kill(n)
+		c.wipe(n)
+	}
+	return dirs
+}
+
+// startAll starts the nodes that do not run, and waits until they have settled.
+func (c *testNodes) startAll() {
+	for _, n := range c.nodes {
+		if n.log == nil {
+			c.start(n)
+		}
+	}
+	c.settle()
+}
+
+// id returns the id of the cluster, which all running nodes must have.
+func (c *testNodes) id() cluster.ID {
+	c.t.Helper()
+	id := c.running()[0].log.members.Cluster()
+	for _, n := range c.running() {
+		if got := n.log.members.Cluster(); got != id {
+			c.t.Fatalf("%s belongs to cluster %v, and another node to %v", n.cfg.ID, got, id)
+		}
+	}
+	return id
+}
+
+// Two installations have the same member list. A member of the first runs at its address among those of the second, and gets
+// nothing from them.
+func TestInstallationsOfOneListStayApart(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		c.nodes[0].propose(t, "first")
+		c.settle()
+		first, dirs := c.id(), c.uninstall()
+		c.startAll()
+		if second := c.id(); second == first {
+			t.Errorf("both installations have the id %v", first)
+		}
+		stranger := c.nodes[2]
+		c.kill(stranger)
+		stranger.cfg.Dir = dirs[2]
+		c.startAll()
+		c.nodes[0].propose(t, "second")
+		c.settle()
+		if why := stranger.log.Status().NoLeader; !strings.Contains(fmt.Sprint(why), "another cluster") || slices.Contains(stranger.state(), "second") {
+			t.Errorf("the stranger has the records %q, and no leader because of %v", stranger.state(), why)
+		}
+	})
+}
+
+// A member without data reaches one member of its own installation and one of another. It joins neither, and returns to its
+// own when the address is right again.
+func TestMemberWithoutDataBetweenTwoInstallations(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		others := c.uninstall()
+		c.startAll()
+		n1, n3, id := c.nodes[0], c.nodes[2], c.id()
+		own := n1.cfg.Dir
+		c.kill(n1)
+		c.kill(n3)
+		c.wipe(n3)
+		n1.cfg.Dir = others[0]
+		c.startAll()
+		if why := n3.log.Status().NoLeader; !strings.Contains(fmt.Sprint(why), "an address leads to another installation") {
+			t.Errorf("n3 has no leader because of %v", why)
+		}
+		c.kill(n1)
+		n1.cfg.Dir = own
+		c.startAll()
+		n3.propose(t, "back")
+		if got := c.same(); c.id() != id || !slices.Equal(got, []string{"back"}) {
+			t.Errorf("cluster %v with the records %q, want %v", c.id(), got, id)
+		}
+	})
+}
+
+// The members of a new cluster start in any order, crash, and lose their folders or their links before the first election.
+// They end in one cluster, with a random id and the level of its founders.
+func TestFoundingSurvivesCrashes(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(12) {
+		inBubble(t, 2+int(seed%3), func(c *Config) { c.Level = 7 }, func(t *testing.T, c *testNodes) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			c.uninstall()
+			for range 30 { // at most 450 ms, which is less than an election timeout
+				n, other := c.nodes[random.IntN(len(c.nodes))], c.nodes[random.IntN(len(c.nodes))]
+				switch fault := random.IntN(8); {
+				case n.log == nil:
+					c.start(n)
+				case fault == 0:
+					c.kill(n)
+				case fault == 1:
+					c.kill(n)
+					c.wipe(n)
+				case fault == 2 && n != other:
+					c.net.Cut(n.cfg.ID, other.cfg.ID)
+				case fault == 3:
+					c.net.Heal()
+				}
+				pass(time.Duration(random.IntN(15)) * time.Millisecond)
+			}
+			c.net.Heal()
+			c.startAll()
+			leader, _ := c.leader()
+			if id := c.id(); id == cluster.NewID(leader.cfg.Members) || leader.log.FoundingLevel() != 7 {
+				t.Errorf("seed %d: the cluster has the id %v and the founding level %d", seed, id, leader.log.FoundingLevel())
+			}
+		})
+	}
+}
+
+// pretend lets a function answer all requests at the address of a node that does not run.
+func (c *testNodes) pretend(n *testNode, id cluster.ID, answer func(peer.Request) peer.Reply) (stop func()) {
+	handlers := peer.Handlers{Answer: func(_ context.Context, r peer.Request) peer.Reply { return answer(r) }}
+	port := peer.NewPort(c.net.Listen(n.cfg.ID), nil, handlers, raftlog.New(discard))
+	port.SetCluster(id)
+	port.Start()
+	return func() { _ = port.Close() }
+}
+
+// A member does not bootstrap before all others propose its id: one that proposes another may be about to bootstrap with it.
+func TestFoundersWaitForAgreement(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		c.uninstall()
+		list := cluster.NewID(c.nodes[0].cfg.Members)
+		another := peer.Reply{Kind: peer.Done, Value: uint64(cluster.RandomID(list)), Text: "1 0 false"}
+		defer c.pretend(c.nodes[2], list, func(peer.Request) peer.Reply { return another })()
+		c.start(c.nodes[0])
+		c.start(c.nodes[1])
+		c.settle()
+		for _, n := range c.running() {
+			if s := n.log.Status(); len(s.Members) > 0 || !strings.Contains(fmt.Sprint(s.NoLeader), "have not agreed on its id") {
+				t.Errorf("%s has the members %v, and no leader because of %v", n.cfg.ID, s.Members, s.NoLeader)
+			}
+		}
+	})
+}
+
+// A cluster of an earlier release has the hash of its list as its id. It keeps the id, has no founding level, and takes
+// back a member that has lost its data.
+func TestClusterOfAnEarlierReleaseKeepsItsID(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, func(c *Config) { c.Level = 3 }, func(t *testing.T, c *testNodes) {
+		c.uninstall()
+		members := c.nodes[0].cfg.Members
+		list := cluster.NewID(members)
+		for _, n := range c.nodes {
+			n.inStore(t, func(s *disk.Store) error { return errors.Join(s.SetCluster(list), bootstrapIn(s, n.cfg.ID, members)) })
+		}
+		c.startAll()
+		c.kill(c.nodes[1])
+		c.wipe(c.nodes[1])
+		c.startAll()
+		c.nodes[1].propose(t, "a")
+		if got := c.same(); c.id() != list || !slices.Equal(got, []string{"a"}) {
+			t.Errorf("id %v and records %q, want the id %v", c.id(), got, list)
+		}
+		for _, n := range c.nodes {
+			if level := n.log.FoundingLevel(); level != 0 {
+				t.Errorf("%s has the founding level %d", n.cfg.ID, level)
+			}
+		}
+	})
+}
+
+// bootstrapIn writes the first entry of a cluster.
+func bootstrapIn(s *disk.Store, id string, members []cluster.Member) error {
+	conf := raft.DefaultConfig()
+	conf.LocalID = raft.ServerID(id)
+	_, transport := raft.NewInmemTransport(raft.ServerAddress(simnet.Addr(id)))
+	return s.Bootstrap(conf, transport, cluster.Voters(members))
+}
+
+// A founder was replaced, so another one that loses its data finds only one member of its list. It returns, and starts again
+// with the first list.
+func TestFounderReturnsAfterTheMembersHaveChanged(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		n1, n2, n3, id := c.nodes[0], c.nodes[1], c.nodes[2], c.id()
+		c.makeLeader(n1)
+		c.start(c.joining("n4", n1))
+		c.settle()
+		c.kill(n3)
+		if _, err := n1.log.members.Remove(soon(t), "n3", 0); err != nil {
+			t.Fatal(err)
+		}
+		c.kill(n2)
+		c.wipe(n2)
+		c.start(n2)
+		c.settle()
+		c.kill(n2)
+		n2.inStore(t, func(s *disk.Store) error { // release 0.3.0 would refuse the list without this note
+			if list, _, err := s.MemberList(); err != nil || list != cluster.NewID(n2.cfg.Members) {
+				return fmt.Errorf("the noted list is %v: %v", list, err)
+			}
+			return s.SetMemberList(0, false)
+		})
+		c.start(n2)
+		c.settle()
+		if got := idsOf(n2.log.Status().Members); got != "n1 n2 n4" || c.id() != id {
+			t.Errorf("members %q of cluster %v, want n1 n2 n4 of %v", got, c.id(), id)
+		}
+	})
+}
+
+// fatalDisk kills its node right after a number of writes to the meta store. It begins to count at the ticket.
+type fatalDisk struct {
+	types.VFS
+	node   *testNode
+	last   int32
+	writes atomic.Int32
+}
+
+func (d *fatalDisk) Probe() probe.Probe { return fatalProbe{d} }
+
+type fatalProbe struct{ disk *fatalDisk }
+
+func (p fatalProbe) WrapMeta(m types.MetaStore) types.MetaStore              { return fatalMeta{m, p.disk} }
+func (fatalProbe) Append(e []*raft.Log, write func([]*raft.Log) error) error { return write(e) }
+func (fatalProbe) Delete(a, b uint64, write func(a, b uint64) error) error   { return write(a, b) }
+func (fatalProbe) Opened(raft.LogStore)                                      {}
+func (fatalProbe) Applied(*raft.Log)                                         {}
+func (fatalProbe) Restored()                                                 {}
+func (fatalProbe) Captured() func(string)                                    { return func(string) {} }
+
+type fatalMeta struct {
+	types.MetaStore
+	disk *fatalDisk
+}
+
+func (m fatalMeta) SetStable(key, value []byte) error {
+	d := m.disk
+	if d.writes.Load() > 0 || string(key) == "GroveCharter" {
+		count := d.writes.Add(1)
+		if count > d.last {
+			return errors.New("the node is dead")
+		}
+		if count == d.last {
+			d.node.listener.Kill()
+		}
+	}
+	return m.MetaStore.SetStable(key, value)
+}
+
+// startAndKill starts restored nodes, and kills each victim after a number of writes. It reports whether all victims have
+// made that many.
+func (r restores) startAndKill(nodes []*testNode, writes int32, victims ...*testNode) (reached bool) {
+	for _, n := range victims {
+		n.cfg.Disk = &fatalDisk{VFS: fs.New(), node: n, last: writes}
+	}
+	for _, n := range nodes {
+		r.start(n)
+	}
+	pass(20 * time.Second)
+	reached = true
+	for _, n := range victims {
+		if d := n.cfg.Disk.(*fatalDisk); d.writes.Swap(writes) < writes {
+			reached = false
+			n.listener.Kill()
+		}
+		_ = n.log.close(false) // its disk refuses every write
+		n.log, n.cfg.Disk = nil, nil
+	}
+	return reached
+}
+
+// charterWrite is the write that stores a charter. It follows those of the ticket and of raft's term.
+const charterWrite = 3
+
+// n1 dies before anyone has read its charter, and the others begin another cluster.
+func TestKilledFounderJoinsTheOthers(t *testing.T) {
+	withBackup(t, 3, func(t *testing.T, r restores) {
+		r.restoreOn(r.nodes...)
+		r.startAndKill(r.nodes, charterWrite, r.nodes[0])
+		r.nodes[1].propose(t, "without n1")
+		r.run(r.nodes[0])
+		r.expectVoters("saved", "without n1")
 	})
 }

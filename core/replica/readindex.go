@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/replica/internal/distance"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
@@ -246,5 +248,230 @@ func (r *reads) follow(leader leaderInfo) {
 	r.rounds.forgetDistance()
 	if old := r.route.Swap(route); old != nil {
 		old.cancel()
+	}
+}
+
+// hasReached reports whether the state has the entries up to an index. The machine never gets raft's own entries, which
+// follow each election. So hasReached skips those that are committed. A missing entry is in a snapshot of this state.
+func (r *reads) hasReached(index uint64) bool {
+	for p := &r.fsm.progress; ; {
+		reached := p.reached.Load()
+		if reached >= index {
+			return true
+		}
+		if reached >= r.raft.CommitIndex() {
+			return false
+		}
+		var next raft.Log
+		err := r.store.GetLog(reached+1, &next)
+		isOwn := err == nil && (next.Type == raft.LogNoop || next.Type == raft.LogBarrier)
+		if !isOwn && !errors.Is(err, raft.ErrLogNotFound) || r.fsm.halt.err() != nil {
+			return false
+		}
+		p.reached.CompareAndSwap(reached, reached+1)
+	}
+}
+
+// maxRounds limits the rounds that run at a time. Each has a slot, with its own connections.
+const maxRounds = distance.Steps + 2
+
+// rounds groups the calls that wait for the read index. A call waits for the next round that begins. Rounds follow each
+// other, unless their messages go far: then a round begins while earlier rounds wait for their answers.
+type rounds struct {
+	wanted signal // a round may be able to begin
+
+	mu       sync.Mutex // guards all below
+	next     *round     // nil while no call waits for another round
+	busy     [maxRounds]bool
+	waiting  []*round // have begun and are not done, oldest first
+	distance distance.Estimate
+}
+
+// round is one search for the read index.
+type round struct {
+	done chan struct{} // closed when the state has reached the index, or err is set
+	err  error
+}
+
+// join returns the next round that begins.
+func (r *rounds) join() *round {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.next == nil {
+		r.next = &round{done: make(chan struct{})}
+		r.wanted.send()
+	}
+	return r.next
+}
+
+// begin returns the round that begins now, or nil. It takes the first free slot, so that few connections stay in use.
+func (r *rounds) begin() (next *round, slot int, gap time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if slot = slices.Index(r.busy[:], false); r.next == nil || slot < 0 {
+		return nil, 0, 0
+	}
+	next, r.next, r.busy[slot] = r.next, nil, true
+	r.waiting = append(r.waiting, next)
+	return next, slot, distance.Gap(r.distance.RoundTrip())
+}
+
+// end frees the slot of a round. Its result also answers the earlier rounds, which may wait for new connections.
+func (r *rounds) end(ended *round, slot int, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.busy[slot] = false
+	answered := slices.Index(r.waiting, ended) + 1
+	for _, earlier := range r.waiting[:answered] {
+		earlier.err = err
+		close(earlier.done)
+	}
+	r.waiting = slices.Delete(r.waiting, 0, answered)
+}
+
+// noteRoundTrip takes the time that a round has waited for other members.
+func (r *rounds) noteRoundTrip(took time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.distance.Note(took)
+}
+
+// forgetDistance is called when the leader changes.
+func (r *rounds) forgetDistance() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.distance = distance.Estimate{}
+}
+
+// run calls search for each round, until ctx ends. It waits for the goroutines of overlapping rounds.
+func (r *rounds) run(ctx context.Context, search func(ctx context.Context, slot int) error) {
+	var overlapping sync.WaitGroup
+	defer overlapping.Wait()
+	for {
+		select {
+		case <-r.wanted:
+		case <-ctx.Done():
+			return
+		}
+		for {
+			next, slot, gap := r.begin()
+			if next == nil {
+				break
+			}
+			if gap == 0 {
+				r.end(next, slot, search(ctx, slot))
+				continue
+			}
+			overlapping.Go(func() {
+				r.end(next, slot, search(ctx, slot))
+				r.wanted.send()
+			})
+			select {
+			case <-time.After(gap):
+			case <-next.done: // one slow round has made the gap too long, or ctx has ended
+			}
+		}
+	}
+}
+
+// The pauses after which a read asks more members, or asks again.
+const (
+	firstPause   = 2 * time.Millisecond
+	longestPause = 100 * time.Millisecond
+)
+
+// quorum proves that this node still leads in a term. One goroutine at a time may use it.
+//
+// Raft's VerifyLeader cannot do that. It also counts the reply to a message that left before the call, and the follower may
+// have voted for another leader since.
+type quorum struct {
+	ctx     context.Context // ends with the leadership, and ends the goroutines
+	running *sync.WaitGroup // counts them: one for each voter that was asked
+	raft    *raftNode
+	port    *peer.Port
+	term    uint64
+
+	round   uint64
+	asking  map[raft.Server]chan uint64 // to the goroutine of a voter: the newest round. Of capacity one
+	answers chan confirmation
+	fastest []string // the majority of the last round
+}
+
+// confirmation says that a voter was in the term after a round began.
+type confirmation struct {
+	voter string
+	round uint64
+}
+
+// confirm returns nil when a majority has been in the term after the call began. It first asks only the majority of the last
+// round.
+func (q *quorum) confirm() error {
+	q.round++
+	inTerm, servers, pause := []string{q.raft.id}, q.raft.servers(), firstPause
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	q.ask(servers, func(id string) bool { return q.fastest == nil || slices.Contains(q.fastest, id) })
+	for !areMajority(servers, inTerm...) {
+		select {
+		case c := <-q.answers:
+			if c.round == q.round {
+				inTerm = append(inTerm, c.voter)
+			}
+		case <-timer.C:
+			servers, pause = q.raft.servers(), min(2*pause, longestPause)
+			q.ask(servers, func(id string) bool { return !slices.Contains(inTerm, id) })
+			timer.Reset(pause)
+		case <-q.ctx.Done():
+			return ErrNoLeader
+		}
+	}
+	if q.fastest = inTerm; q.raft.CurrentTerm() != q.term {
+		return ErrNoLeader
+	}
+	return nil
+}
+
+// ask passes the round to the goroutines of some of the other voters.
+func (q *quorum) ask(servers []raft.Server, chosen func(id string) bool) {
+	for _, s := range servers {
+		if id := string(s.ID); s.Suffrage != raft.Voter || id == q.raft.id || !chosen(id) {
+			continue
+		}
+		rounds := q.asking[s]
+		if rounds == nil {
+			rounds = make(chan uint64, 1)
+			q.asking[s] = rounds
+			q.running.Go(func() { q.askVoter(cluster.Member{ID: string(s.ID), Addr: string(s.Address)}, rounds) })
+		}
+		select {
+		case <-rounds:
+		default:
+		}
+		rounds <- q.round
+	}
+}
+
+// askVoter asks one voter for each round, until ctx ends.
+func (q *quorum) askVoter(voter cluster.Member, rounds <-chan uint64) {
+	stream := q.port.Questions(q.ctx, voter, q.term)
+	for answered := uint64(0); ; {
+		var round uint64
+		select {
+		case round = <-rounds:
+		case <-q.ctx.Done():
+			return
+		}
+		if round == answered {
+			continue
+		}
+		if stream.InTerm() != nil {
+			sleep.For(q.ctx, longestPause)
+			continue
+		}
+		answered = round
+		select {
+		case q.answers <- confirmation{voter.ID, round}:
+		case <-q.ctx.Done():
+		}
 	}
 }

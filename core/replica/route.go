@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,6 +17,103 @@ import (
 	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
+
+// Errors of Propose. The record was not taken, and no other record is lost because of it.
+var (
+	// ErrNoLeader is returned when no leader is known, or the leader cannot be reached.
+	ErrNoLeader = peer.ErrNoLeader
+	// ErrBusy is returned when 64 MiB of records wait already. See Log.Room.
+	ErrBusy = peer.ErrBusy
+	// ErrTooLarge is returned for a record of more than batch.MaxLargeRecord bytes.
+	ErrTooLarge = errors.New("record is too large")
+)
+
+// MaxRecord is the size in bytes of the largest report, and of the largest record that members of every release take.
+const MaxRecord = batch.MaxRecord
+
+// route is where the records of this node go: to raft while this node leads, to the leader otherwise. It belongs to one
+// leader and one term. Once broken, it stays broken.
+type route interface {
+	// Propose takes a record, or returns one of the errors above. Any goroutine may call it.
+	Propose(record []byte) error
+	// Room is closed when callers that got ErrBusy should try again.
+	Room() <-chan struct{}
+	// Ready reports whether the route takes records.
+	Ready() bool
+	// Err says why the route is broken; nil while it works, or is not ready yet.
+	Err() error
+	// Close breaks the route, waits until nothing moves in it any more, and reports whether it ever took a record.
+	Close(cause error) (used bool)
+}
+
+var (
+	_ route = (*proposer)(nil)
+	_ route = (*peer.Forwarder)(nil)
+)
+
+// proposals passes the records of this node to its route. Any goroutine may call it; only the router sets the route.
+type proposals struct {
+	route atomic.Pointer[route] // nil: no leader
+}
+
+// current returns the route, or nil.
+func (p *proposals) current() route {
+	if r := p.route.Load(); r != nil {
+		return *r
+	}
+	return nil
+}
+
+// Propose puts a record into the log, behind those that this node has proposed before. It copies the record and does not
+// wait. Machine.Apply gets the record when it is committed; Machine.Lost says when that may never happen. After an
+// error (ErrNoLeader, ErrBusy, ErrTooLarge) the record was not taken.
+func (l *Log) Propose(record []byte) error { return l.proposals.propose(record) }
+
+func (p *proposals) propose(record []byte) error {
+	if len(record) > batch.MaxLargeRecord {
+		return ErrTooLarge
+	}
+	r := p.current()
+	if r == nil {
+		return ErrNoLeader
+	}
+	return r.Propose(record)
+}
+
+// ProposeIn is Propose for decisions that only the leader of a term may make: the record enters the log in that term or
+// never. It is never forwarded, and when it is lost Machine.Lost is not called: the next leader decides anew. ErrNoLeader
+// means that this node does not lead in the term.
+func (l *Log) ProposeIn(term uint64, record []byte) error { return l.proposals.proposeIn(term, record) }
+
+func (p *proposals) proposeIn(term uint64, record []byte) error {
+	if len(record) > batch.MaxLargeRecord {
+		return ErrTooLarge
+	}
+	if own, leads := p.current().(*proposer); leads && own.term == term {
+		return own.proposeUntracked(record)
+	}
+	return ErrNoLeader
+}
+
+// Room gives a channel that is closed when callers that got ErrBusy should try again: half of the queue is free, or the
+// route is broken.
+func (l *Log) Room() <-chan struct{} {
+	if r := l.proposals.current(); r != nil {
+		return r.Room()
+	}
+	return batch.Free
+}
+
+// Report passes data, at most MaxRecord bytes, to Machine.Report of the leader; if that is this node, before it returns. It
+// is false when the data was not sent. Data that was sent may still be lost.
+func (l *Log) Report(data []byte) bool {
+	if l.leadership.leads() {
+		l.machine.Report(l.cfg.ID, data)
+		return true
+	}
+	f, follows := l.proposals.current().(*peer.Forwarder)
+	return follows && len(data) <= MaxRecord && f.Report(data)
+}
 
 // router keeps the route to the current leader, and is the only one that tells the machine about leaders.
 //
@@ -291,4 +389,36 @@ func (r *router) tellStart() {
 		r.known = true
 		r.helpers.Go(func() { r.notices.send(r.ctx, peer.RequestStarted) })
 	}
+}
+
+// Opener is a Machine that may need an entry at the beginning of a term.
+type Opener interface {
+	// FirstRecords returns the records of that entry, or none. The leader calls it before Lead, when it has applied all
+	// earlier entries. now is the time of the entry, in Unix milliseconds. The entry gets no Config.Stamp.
+	FirstRecords(term uint64, now int64) [][]byte
+}
+
+// openTerm applies everything that was committed before the term of this leader, and then the first entry of an Opener.
+// It reports whether this node can begin to serve.
+func (r *router) openTerm(now leaderInfo) bool {
+	leads := func() bool { return r.fsm.halt.err() == nil && r.raft.currentLeader() == now }
+	if err := r.raft.Barrier(0).Error(); err != nil || !leads() {
+		return false
+	}
+	opener, ok := r.fsm.machine.(Opener)
+	if !ok {
+		return true
+	}
+	millis := r.cfg.Now().UnixMilli()
+	records := opener.FirstRecords(now.term, millis)
+	if len(records) == 0 {
+		return true
+	}
+	entry := batch.New(0, now.term)
+	batch.SetTime(entry, millis)
+	for _, record := range records {
+		entry = batch.AppendRecord(entry, record)
+	}
+	err := r.raft.Apply(entry, 0).Error()
+	return err == nil && leads()
 }
