@@ -3,8 +3,10 @@ package peer
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"iter"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/internal/histogram"
 	"github.com/grove-coordination/grove/core/replica/internal/hosts"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
@@ -206,4 +209,210 @@ func (p *Port) Close() error {
 		p.pods.Wait()
 	}
 	return err
+}
+
+// serve learns what an accepted connection is for and hands it over.
+func (p *Port) serve(raw *portConn) {
+	conn := net.Conn(raw)
+	if p.tls != nil {
+		conn = tls.Server(raw, p.tls)
+	}
+	_ = conn.SetDeadline(time.Now().Add(greetTimeout)) // fails only when the connection has ended
+	kind, err := p.readGreeting(conn)
+	switch {
+	case err != nil:
+		p.warnUnknown(conn, err)
+		_ = raw.Close()
+	case kind != kindEntries && p.onlyEntries.Load():
+		_ = raw.Close()
+	case kind == kindRaft || kind == kindAppends: // without names, the sender could count this node for another
+		p.warnUnknown(conn, ErrOldRelease)
+		_ = raw.Close()
+	case kind == kindRequest:
+		p.serveRequestOrNames(conn)
+	default:
+		p.handOver(conn, kind)
+	}
+}
+
+// serveRequestOrNames serves a connection that begins with a request, which may be the greeting of a named connection.
+func (p *Port) serveRequestOrNames(conn net.Conn) {
+	r, err := readRequest(conn)
+	switch {
+	case err != nil:
+		p.warnUnknown(conn, err)
+	case !hasNames(r):
+		p.answer(conn, r)
+	default:
+		if kind, ok := p.acceptNames(conn, r); ok {
+			p.countFor(r.Member.Addr, conn)
+			p.noteCaller(r.Member.Addr, conn)
+			p.handOver(conn, kind)
+			return
+		}
+	}
+	_ = conn.Close()
+}
+
+// handOver gives a connection whose greeting was accepted to the code that serves its kind.
+func (p *Port) handOver(conn net.Conn, kind byte) {
+	switch kind {
+	case kindForward:
+		p.serveForward(conn)
+	case kindAppends:
+		p.serveAppends(conn)
+	case kindRequest:
+		p.serveRequest(conn)
+	case kindReports:
+		p.serveReports(conn)
+	case kindSnapshot:
+		p.serveSnapshot(conn)
+	case kindLink:
+		p.serveLink(conn)
+	case kindEntries:
+		serveEntries(conn, p.handlers.Entries)
+	case kindClients, kindDenials, kindVitals, kindFrontends, kindRevisions:
+		p.serveOldForm(conn, kind)
+	default:
+		p.giveToRaft(conn)
+	}
+}
+
+func (p *Port) giveToRaft(conn net.Conn) {
+	if !p.RaftAllowed() || conn.SetDeadline(time.Time{}) != nil {
+		_ = conn.Close()
+		return
+	}
+	select {
+	case p.raftConns <- p.receiving(conn):
+	case <-p.ctx.Done():
+		_ = conn.Close()
+	}
+}
+
+func (p *Port) serveForward(conn net.Conn) {
+	defer conn.Close()
+	s, err := readHello(conn)
+	if err != nil {
+		p.warnUnknown(conn, err)
+		return
+	}
+	p.handlers.Forward(s)
+}
+
+func (p *Port) serveRequest(conn net.Conn) {
+	defer conn.Close()
+	r, err := readRequest(conn)
+	if err != nil {
+		p.warnUnknown(conn, err)
+		return
+	}
+	p.answer(conn, r)
+}
+
+// answer has the handler answer a request, and sends the reply.
+func (p *Port) answer(conn net.Conn, r Request) {
+	// A founder asks for the state with a provisional id until it learns the real id. The greeting catches other clusters.
+	provisional := r.Kind == RequestState && r.Cluster.Fits(p.Cluster())
+	if r.Cluster != 0 && !p.MayBelongTo(r.Cluster) && !provisional {
+		p.warnOtherCluster(conn, r.Cluster)
+	}
+	reply := p.replyTo(r)
+	_ = conn.SetDeadline(time.Now().Add(greetTimeout))
+	_, _ = conn.Write(appendReply(nil, reply)) // when this fails the other node sees the end, and asks again
+}
+
+func (p *Port) replyTo(r Request) Reply {
+	if r == releaseRequest {
+		return Reply{Kind: Done, Value: namingMark}
+	}
+	reply, isOldForm := p.answerOldForm(r)
+	if isOldForm {
+		return reply
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, answerTimeout)
+	defer cancel()
+	reply = p.handlers.Answer(ctx, r)
+	if reply.Kind != Refused && len(reply.Text) > cluster.MaxText {
+		return Reply{Kind: Refused, Text: fmt.Sprintf("the reply has %d bytes, and the limit is %d", len(reply.Text), cluster.MaxText)}
+	}
+	return reply
+}
+
+// A link is a connection between the frontends of two nodes. The port writes its greeting, and they write the rest.
+
+// LinkTo opens a link to a member. A member that takes no links closes it.
+func (p *Port) LinkTo(ctx context.Context, to cluster.Member) (net.Conn, error) {
+	return p.dial(ctx, kindLink, to, greetTimeout)
+}
+
+// Link opens a link to whichever node answers at an address.
+//
+// Deprecated: Use LinkTo, which checks who answers.
+func (p *Port) Link(ctx context.Context, addr string) (net.Conn, error) {
+	return p.LinkTo(ctx, cluster.Member{Addr: addr})
+}
+
+func (p *Port) serveLink(conn net.Conn) {
+	defer conn.Close()
+	if p.handlers.Link != nil && conn.SetDeadline(time.Time{}) == nil {
+		p.handlers.Link(conn)
+	}
+}
+
+// Traffic counts what passes between this node and another member. It lacks the connections without names.
+type Traffic struct {
+	Sent, Received atomic.Uint64      // bytes
+	Failures       atomic.Uint64      // connections that could not be opened or written
+	RoundTrips     *histogram.Counter // of heartbeats
+}
+
+// Traffic returns the counts of a member. It stores none for a stranger, because anybody can send a name.
+func (p *Port) Traffic(id string) *Traffic {
+	if known, ok := p.traffic.Load(id); ok {
+		return known.(*Traffic)
+	}
+	fresh := &Traffic{RoundTrips: histogram.New(100*time.Microsecond, 16)}
+	if d := p.directory.Load(); d == nil || !slices.ContainsFunc((*d).Members(), func(m cluster.Member) bool { return m.ID == id }) {
+		return fresh
+	}
+	stored, _ := p.traffic.LoadOrStore(id, fresh)
+	return stored.(*Traffic)
+}
+
+// Read implements net.Conn.
+func (c *portConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if t := c.traffic.Load(); t != nil {
+		t.Received.Add(uint64(n))
+	}
+	return n, err
+}
+
+// Write implements net.Conn.
+func (c *portConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	if t := c.traffic.Load(); t != nil {
+		if t.Sent.Add(uint64(n)); err != nil {
+			t.Failures.Add(1)
+		}
+	}
+	return n, err
+}
+
+// countFor makes a connection of the port count for a member.
+func (p *Port) countFor(id string, conn net.Conn) {
+	if secure, ok := conn.(*tls.Conn); ok {
+		conn = secure.NetConn()
+	}
+	own, ok := conn.(*portConn)
+	if !ok {
+		return
+	}
+	own.traffic.Store(p.Traffic(id))
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if _, open := p.conns[own]; open {
+		p.conns[own] = id
+	}
 }

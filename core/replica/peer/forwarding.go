@@ -1,19 +1,121 @@
 package peer
 
 import (
+	"bufio"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/bulk"
 	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
+
+// On a forwarding stream the follower sends:
+//
+//	hello   version, 1 byte: 1; term, 8 bytes, big endian; length of the follower's id, 1 byte; the id
+//	frames  kind, 1 byte: 1 record, 2 report; length as uvarint; bytes
+//
+// The leader accepts the stream with one byte, 1, and sends nothing else. It refuses by closing the connection.
+const (
+	helloVersion = 1
+	accepted     = 1
+)
+
+// FrameKind says what a frame holds. The numbers are part of the protocol.
+type FrameKind byte
+
+// The kinds of frames.
+const (
+	FrameRecord FrameKind = 1 // a proposal
+	FrameReport FrameKind = 2 // what the follower tells the leader about its clients; see Forwarder.Report
+)
+
+var errFrame = errors.New("forwarding stream: damaged frame")
+
+func appendHello(dst []byte, from string, term uint64) []byte {
+	return appendText(binary.BigEndian.AppendUint64(append(dst, helloVersion), term), from)
+}
+
+func readHello(conn net.Conn) (*FollowerStream, error) {
+	s, version, err := readAnyHello(conn)
+	if err == nil && version != helloVersion {
+		return nil, fmt.Errorf("forwarding stream has version %d, which this release does not know", version)
+	}
+	return s, err
+}
+
+func readAnyHello(conn net.Conn) (s *FollowerStream, version byte, err error) {
+	var head [9]byte
+	if _, err := io.ReadFull(conn, head[:]); err != nil {
+		return nil, 0, fmt.Errorf("hello of a stream: %w", err)
+	}
+	if head[0] != helloVersion && head[0] != questionsVersion && head[0] != callsVersion {
+		return nil, head[0], nil
+	}
+	from, err := readText(conn)
+	if err != nil {
+		return nil, 0, fmt.Errorf("hello of a stream: %w", err)
+	}
+	return &FollowerStream{From: from, Term: binary.BigEndian.Uint64(head[1:]), conn: conn}, head[0], nil
+}
+
+func appendFrame(dst []byte, kind FrameKind, payload []byte) []byte {
+	return batch.AppendRecord(append(dst, byte(kind)), payload)
+}
+
+// frameReader reads frames into a buffer that it reuses.
+type frameReader struct {
+	r   *bufio.Reader
+	buf []byte
+}
+
+// next gives the next frame. The payload is valid until the next call. A frame that was cut off is io.ErrUnexpectedEOF, an
+// end between two frames io.EOF.
+func (f *frameReader) next() (kind FrameKind, payload []byte, err error) {
+	first, err := f.r.ReadByte()
+	if err != nil {
+		return 0, nil, err
+	}
+	length, err := binary.ReadUvarint(f.r)
+	kind = FrameKind(first)
+	switch {
+	case errors.Is(err, io.EOF):
+		return 0, nil, io.ErrUnexpectedEOF
+	case err != nil:
+		return 0, nil, err
+	case length > batch.MaxLargeRecord, kind != FrameRecord && kind != FrameReport:
+		return 0, nil, errFrame
+	}
+	if err := f.fill(int(length)); err != nil {
+		return 0, nil, err
+	}
+	return kind, f.buf, nil
+}
+
+// fill reads length bytes. The buffer grows with the bytes that arrive and not with the announced length.
+func (f *frameReader) fill(length int) error {
+	const step = 64 << 10
+	if f.buf = f.buf[:0]; cap(f.buf) > 1<<20 && length <= step {
+		f.buf = nil // do not keep the memory of one large record
+	}
+	for have := 0; have < length; have = len(f.buf) {
+		part := min(length-have, step)
+		f.buf = bulk.Grow(f.buf, part)[:have+part]
+		if _, err := io.ReadFull(f.r, f.buf[have:]); err != nil {
+			return fmt.Errorf("%w: %w", io.ErrUnexpectedEOF, err)
+		}
+	}
+	return nil
+}
 
 // Errors of a proposal. The record was not taken, and no other record is lost because of it.
 var (
@@ -276,3 +378,50 @@ func (f *Forwarder) Close(cause error) (used bool) {
 	defer f.mu.Unlock()
 	return f.used
 }
+
+// FollowerStream is the leader's end of a follower's forwarding stream. Its handler calls Accept within some seconds and
+// then reads frames, or it returns, which closes the stream: the follower tries again later.
+type FollowerStream struct {
+	From string // id of the follower
+	Term uint64 // in which the follower believes that this node leads
+
+	conn   net.Conn
+	frames frameReader
+	read   atomic.Uint64
+}
+
+// countingReader adds the bytes that it reads to a counter.
+type countingReader struct {
+	from  io.Reader
+	count *atomic.Uint64
+}
+
+// Read implements io.Reader.
+func (r countingReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	r.count.Add(uint64(n))
+	return n, err
+}
+
+// BytesRead returns how many bytes of frames have arrived. Any goroutine may call it.
+func (s *FollowerStream) BytesRead() uint64 { return s.read.Load() }
+
+// NewFollowerStream makes the leader's end of a stream whose connection exists already, for tests.
+func NewFollowerStream(from string, term uint64, conn net.Conn) *FollowerStream {
+	return &FollowerStream{From: from, Term: term, conn: conn}
+}
+
+// Accept tells the follower that it may send.
+func (s *FollowerStream) Accept() error {
+	if _, err := s.conn.Write([]byte{accepted}); err != nil {
+		return err
+	}
+	s.frames.r = bufio.NewReaderSize(countingReader{s.conn, &s.read}, 64<<10)
+	return s.conn.SetDeadline(time.Time{})
+}
+
+// Next gives the next frame. The payload is valid until the next call.
+func (s *FollowerStream) Next() (FrameKind, []byte, error) { return s.frames.next() }
+
+// Close closes the stream; a call of Next returns then. Any goroutine may call it.
+func (s *FollowerStream) Close() { _ = s.conn.Close() }
