@@ -3,18 +3,29 @@ package nats
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
+	"os"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"github.com/nats-io/nkeys"
 
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 	"github.com/grove-coordination/grove/adapters/nats/internal/testhook"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
 const reconnectWait = 250 * time.Millisecond
@@ -127,4 +138,156 @@ func (f *Frontend) options(level slog.Level) []nats.Option {
 		nats.ReconnectBufSize(-1),   // nothing waits for a connection: it would be sent after what was decided since
 		nats.SetCustomDialer(testhook.Dialer),
 	}
+}
+
+// loginOptions are how the adapter proves who it is to a server that is named, and what it believes of it. The files are
+// read again for each connection.
+func (s Settings) loginOptions() (list []nats.Option) {
+	if s.Credentials != "" {
+		list = append(list, nats.UserJWT(s.userJWT, s.sign))
+	}
+	var chain nats.TLSCertHandler
+	if s.TLSCert != "" {
+		chain = func() (tls.Certificate, error) { return pemfile.KeyPair(s.TLSCert, s.TLSKey) }
+	}
+	var believed nats.RootCAsHandler
+	if s.TLSCA != "" {
+		believed = func() (*x509.CertPool, error) { return pemfile.Authorities(s.TLSCA) }
+	}
+	if chain != nil || believed != nil {
+		list = append(list, nats.ClientTLSConfig(chain, believed))
+	}
+	return list
+}
+
+// userJWT is the user in the file of credentials.
+func (s Settings) userJWT() (string, error) {
+	text, err := textfile.Read(s.Credentials)
+	if err != nil {
+		return "", err
+	}
+	return nkeys.ParseDecoratedJWT([]byte(text + "\n"))
+}
+
+// sign proves the user with the seed in the same file.
+func (s Settings) sign(nonce []byte) ([]byte, error) {
+	text, err := textfile.Read(s.Credentials)
+	if err != nil {
+		return nil, err
+	}
+	pair, err := nkeys.ParseDecoratedNKey([]byte(text + "\n"))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", s.Credentials, err)
+	}
+	defer pair.Wipe()
+	return pair.Sign(nonce)
+}
+
+// checkLogin finds files that cannot be read before the adapter uses them, and settings that would have no effect.
+func (s Settings) checkLogin() error {
+	switch {
+	case (s.TLSCert == "") != (s.TLSKey == ""):
+		return errors.New("tls_cert: must be set together with tls_key")
+	case s.URL == "" && s.TLSCA != "" && s.TLSCert == "":
+		return errors.New("tls_ca: without url, it must be set together with tls_cert and tls_key")
+	case s.URL != "" && len(s.Users) > 0:
+		return errors.New("users: cannot be set together with url")
+	case s.URL != "" && s.UsersFile != "":
+		return errors.New("users_file: cannot be set together with url: remove it, and the embedded server's tls_cert and tls_key")
+	}
+	const always, withURL = "", "only be set together with url"
+	for _, file := range []struct{ key, path, when string }{
+		{"credentials", s.Credentials, withURL}, {"secret", s.Secret, withURL}, {"token", s.Token, withURL}, {"users_file", s.UsersFile, always},
+		{"tls_ca", s.TLSCA, always}, {"tls_cert", s.TLSCert, always}, {"tls_key", s.TLSKey, always},
+	} {
+		if file.path == "" {
+			continue
+		}
+		if file.when == withURL && s.URL == "" {
+			return fmt.Errorf("%s: can %s", file.key, file.when)
+		}
+		if _, err := os.ReadFile(file.path); err != nil {
+			return fmt.Errorf("%s: %w", file.key, err)
+		}
+	}
+	return nil
+}
+
+var errOutdated = errors.New("a reload has turned TLS, client certificates or the need for a login on or off, or the server has too many unused accounts")
+
+// GuardLogins passes the logins at the embedded server through guard. It must be called before Serve.
+func (f *Frontend) GuardLogins(guard sdk.LoginGuard) { f.guard = guard }
+
+// Reconfigure takes the users and the TLS files of the embedded server from new settings, and reads the files again. It
+// ignores the other settings, and changes nothing after an error. It may be called at any time after Configure.
+func (f *Frontend) Reconfigure(settings []byte) error {
+	s, err := parseSettings(settings)
+	if err != nil || f.access == nil {
+		return err
+	}
+	return f.access.Reload(s.embeddedConfig())
+}
+
+// untilOutdated returns a context that ends with errOutdated when the embedded server must restart after Reconfigure.
+func (b *broker) untilOutdated(ctx context.Context) (_ context.Context, stop func()) {
+	if b.server == nil {
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() { // ends with ctx
+		select {
+		case <-b.server.Outdated():
+			cancel(errOutdated)
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// acceptPause follows a failed accept, as when the process has no file descriptor left.
+const acceptPause = 50 * time.Millisecond
+
+// portHooks holds the arguments of ExtendPort.
+type portHooks struct {
+	second    func(address string, port net.Addr) net.Listener
+	handshake func(*tls.ClientHelloInfo, *tls.Config)
+	address   string // Settings.Listen, before the open port replaces it
+}
+
+// ExtendPort lets second return another listener, or nil, when the embedded server has opened the port for an address. It
+// lets handshake change the configuration of each TLS handshake. It must be called before Serve.
+func (f *Frontend) ExtendPort(second func(address string, port net.Addr) net.Listener, handshake func(*tls.ClientHelloInfo, *tls.Config)) {
+	f.port = portHooks{second: second, handshake: handshake}
+}
+
+// forwardSecond passes the connections of the second listener on to the port, because nats-server listens at one address.
+// stop ends its goroutines.
+func (f *Frontend) forwardSecond(port net.Addr) (stop func()) {
+	var second net.Listener
+	f.port.address = cmp.Or(f.port.address, f.settings.Listen)
+	if f.port.second != nil {
+		second = f.port.second(f.port.address, port)
+	}
+	if second == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for ctx.Err() == nil {
+			client, err := second.Accept()
+			if err != nil {
+				sleep.For(ctx, acceptPause)
+				continue
+			}
+			running.Go(func() {
+				defer client.Close()
+				defer context.AfterFunc(ctx, func() { _ = client.Close() })()
+				if server, err := new(net.Dialer).DialContext(ctx, "tcp", port.String()); err == nil {
+					relay.Splice(client, server)
+				}
+			})
+		}
+	})
+	return func() { cancel(); _ = second.Close(); running.Wait() }
 }

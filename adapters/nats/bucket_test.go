@@ -118,3 +118,50 @@ func TestOtherPeoplesBucket(t *testing.T) {
 		}
 	})
 }
+
+// What a client makes JetStream write to the bucket is replaced with the state of the tree, also across a restart.
+func TestBucketIsRepaired(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		node := openNode(t, feed.Limits{})
+		w := openWriter(t, node)
+		want := map[string]string{"a": "1", "b": "2", "c/2Ed": "3"}
+		w.create("/app", "")
+		w.create("/app/a", "1")
+		w.create("/app/b", "2")
+		w.create("/app/c.d", "3")
+		settings := map[string]any{"store_dir": t.TempDir(), "kv": "tree", "kv_path": "/app"}
+		a, url := embeddedAdapter(t, node, settings)
+		spoil := func() {
+			shows(t, url, want)
+			conn := connect(t, url)
+			written, err := conn.SubscribeSync("$KV.tree.>")
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, request := range []struct{ subject, key string }{
+				{"$JS.API.INFO", "c/2Ed"}, {"$JS.API.INFO", "new"}, {"$JS.API.DIRECT.GET.KV_tree.$KV.tree.a", "copy"},
+			} {
+				reply := "$KV.tree." + request.key
+				if err := conn.PublishRequest(request.subject, reply, nil); err != nil {
+					t.Fatal(err)
+				}
+				for heard(t, written).Subject != reply { // the others are repairs
+				}
+			}
+			if err := conn.PublishRequest("$JS.API.INFO", "$KV.tree.*", nil); err != nil { // must cost no key
+				t.Fatal(err)
+			}
+		}
+		for round := range 2 {
+			spoil()
+			if round == 1 {
+				a.stop()
+				a, url = embeddedAdapter(t, node, settings)
+			}
+			want["b"] = fmt.Sprint("round ", round)
+			w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/app/b", Data: []byte(want["b"])})
+			shows(t, url, want)
+		}
+		a.stop()
+	})
+}

@@ -1,10 +1,12 @@
 package nats_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,6 +23,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
@@ -207,48 +210,6 @@ func heard(t testing.TB, sub *client.Subscription) *client.Msg {
 	return msg
 }
 
-// Of two copies one publishes, and when it ends the other. Plain NATS has no fence: whatever two copies published would
-// be heard twice.
-func TestOneCopyPublishes(t *testing.T) {
-	natstest.Run(t, func(t *testing.T) {
-		node, ns := openNode(t, feed.Limits{}), startServer(t, func(o *server.Options) { o.JetStream = false })
-		settings := map[string]any{"url": ns.ClientURL(), "jetstream": false}
-		conn := connect(t, ns.ClientURL())
-		sub, err := conn.SubscribeSync("grove.created.>")
-		if err != nil || conn.FlushTimeout(patience) != nil {
-			t.Fatal(err)
-		}
-		first := start(t, node, grants, settings)
-		await(t, "first publishes", first.publishes)
-		second := start(t, node, grants, settings)
-		await(t, "second stands by", second.standsBy)
-		w := openWriter(t, node)
-		say := func(round int) {
-			t.Helper()
-			for i := range 50 {
-				w.create(fmt.Sprintf("/r%d-%d", round, i), "x")
-			}
-			for i := range 50 {
-				if msg, want := heard(t, sub), fmt.Sprintf("grove.created.r%d-%d", round, i); msg.Subject != want {
-					t.Fatalf("heard %s, want %s", msg.Subject, want)
-				}
-			}
-		}
-		say(1)
-		first.stop()
-		await(t, "second publishes", second.publishes)
-		say(2)
-		w.do(sdk.Op{Kind: sdk.OpDelete, Path: ownerNode(t, w)}) // somebody deposes it: it comes back
-		await(t, "second publishes again", func() bool {
-			w.create("/probe", "")
-			w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/probe"})
-			_, err := sub.NextMsg(100 * time.Millisecond)
-			return err == nil
-		})
-		second.stop()
-	})
-}
-
 func ownerNode(t *testing.T, w writer) string {
 	t.Helper()
 	names := w.do(sdk.Op{Kind: sdk.OpGetChildren, Path: "/grove/frontends/nats"}).Result.Children
@@ -256,26 +217,6 @@ func ownerNode(t *testing.T, w writer) string {
 		t.Fatalf("nodes of owners: %q", names)
 	}
 	return "/grove/frontends/nats/" + names[0] + "/owner"
-}
-
-// Without the grant nobody is elected, and the stream has each change once all the same.
-func TestCopiesWithoutGrant(t *testing.T) {
-	natstest.Run(t, func(t *testing.T) {
-		node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
-		for range 2 {
-			defer start(t, node, []string{"feed"}, map[string]any{"url": ns.ClientURL()}).stop()
-		}
-		w := openWriter(t, node)
-		for i := range 100 {
-			w.create(fmt.Sprint("/n", i), "")
-		}
-		list := stream(t, ns.ClientURL(), 100)
-		for i, msg := range list {
-			if want := fmt.Sprint("grove.created.n", i); msg.Subject() != want || len(list) != 100 {
-				t.Fatalf("message %d of %d is %s, want %s", i, len(list), msg.Subject(), want)
-			}
-		}
-	})
 }
 
 // askForStream gives up well before await does, because nats-server can drop a request while it creates the stream.
@@ -370,72 +311,151 @@ func check(t *testing.T, got, want map[string]string) {
 // mute is a core that shows no snapshots.
 type mute struct{ sdk.Host }
 
-func TestSnapshotAfterGap(t *testing.T) {
-	natstest.Subtest(t, "shown by the core", func(t *testing.T) {
-		node, w, want := grown(t)
-		want["/closed"] = "" // like the feed, it is for who may see everything
-		snapshotAfterGap(t, node, w, want)
-	})
-	natstest.Subtest(t, "read", func(t *testing.T) {
-		node, w, want := grown(t)
-		snapshotAfterGap(t, mute{node}, w, want)
-	})
+// teams is a server with an embedded NATS server, and the spaces /red of the account ann and /blue of ben.
+type teams struct {
+	t       *testing.T
+	node    *core.Node
+	super   writer
+	adapter *adapter
+	url     string
 }
 
-func snapshotAfterGap(t *testing.T, node sdk.Host, w writer, want map[string]string) {
+const password = "the password"
+
+// hashed is the slow hash of password, which fits every user.
+var hashed = sync.OnceValues(func() (*access.Password, error) { return access.HashPassword("", password, false) })
+
+func openTeams(t *testing.T, settings map[string]any) *teams {
 	t.Helper()
-	ns := startServer(t, nil)
-	a := start(t, node, grants, map[string]any{"url": ns.ClientURL()})
-	await(t, "adapter publishes", a.publishes)
-	w.create("/open/last", "l")
-	want["/open/last"] = "l"
-	var got map[string]string
-	var counts map[string]int
-	await(t, "last change is stored", func() bool {
-		got, counts = replay(stream(t, ns.ClientURL(), 1))
-		return got["/open/last"] == "l"
-	})
-	check(t, got, want)
-	if counts["gapfollows"] != 1 || counts["snapshotend"] != 1 || counts["snapshottrue"] < len(want)-1 {
-		t.Errorf("messages %v", counts)
-	}
-	a.stop()
+	o := openWithoutTeams(t, feed.Limits{})
+	o.addTeam("ann", "red")
+	o.addTeam("ben", "blue")
+	o.serve(settings)
+	return o
 }
 
-// An adapter that finds a snapshot without an end takes it again.
-func TestSnapshotIsFinishedByTheNext(t *testing.T) {
-	natstest.Run(t, func(t *testing.T) {
-		node, _, want := grown(t)
-		ns := startServer(t, nil)
-		js := jetStream(t, connect(t, ns.ClientURL()))
-		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}}); err != nil {
-			t.Fatal(err)
-		}
-		status, err := node.Status(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		left := client.NewMsg("grove.snapshot.open")
-		for key, value := range map[string]string{
-			"Grove-Zxid": fmt.Sprint(status.Floor), "Grove-Idx": "0", "Grove-Txn-Size": "1", "Grove-Kind": "snapshot", "Grove-Snapshot": "true",
-		} {
-			left.Header.Set(key, value)
-		}
-		left.Header.Set("Grove-Seal", nats.Signature("GROVE", 1, left.Header))
-		if _, err := js.PublishMsg(t.Context(), left); err != nil {
-			t.Fatal(err)
-		}
-		a := start(t, mute{node}, grants, map[string]any{"url": ns.ClientURL(), "elect": false})
-		var got map[string]string
-		var counts map[string]int
-		await(t, "subscriber knows all", func() bool {
-			got, counts = replay(stream(t, ns.ClientURL(), 1))
-			return counts["snapshotend"] > 0 && counts["deleted"] > 0 && got["/open/n9"] == ""
-		})
-		a.stop()
-		check(t, got, want)
-		if counts["gap"]+counts["gapfollows"] != 0 {
-			t.Errorf("messages %v", counts)
-		}
-	})
+func openWithoutTeams(t *testing.T, limits feed.Limits) *teams {
+	t.Helper()
+	return teamsOf(t, openNode(t, limits))
+}
+
+func teamsOf(t *testing.T, node *core.Node) *teams {
+	t.Helper()
+	o := &teams{t: t, node: node}
+	session, err := o.node.Open(t.Context(), sdk.Login{Timeout: 60 * patience, Identities: []sdk.Identity{sdk.Super}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = session.Close() })
+	o.super = writer{t, session}
+	return o
+}
+
+func (o *teams) serve(settings map[string]any) {
+	o.t.Helper()
+	all := map[string]any{"store_dir": o.t.TempDir(), "listen": "127.0.0.1:0"}
+	maps.Copy(all, settings)
+	o.adapter = start(o.t, o.node, []string{"feed", "read", "write:/red/**", "write:/blue/**", "as:ip", "streams"}, all)
+	await(o.t, "adapter publishes", o.adapter.publishes)
+	o.url, _ = o.adapter.Ready()
+}
+
+func (o *teams) do(request access.Request) access.Reply {
+	o.t.Helper()
+	reply, err := o.node.Access(o.t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, request)
+	if err != nil {
+		o.t.Fatalf("%s %s: %v", request.Do, request.Name, err)
+	}
+	return reply
+}
+
+// addTeam makes /SPACE a space, and adds an account that owns it.
+func (o *teams) addTeam(account, space string) {
+	o.t.Helper()
+	hash, err := hashed()
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	o.write("/"+space, "")
+	o.do(access.Request{Do: access.AddSpace, Name: space, Path: "/" + space})
+	o.do(access.Request{Do: access.AddAccount, Name: account, Password: hash, Roles: []string{access.OwnerRole(space)}})
+}
+
+func (o *teams) addToken(account string, limit *access.Limit) (token, id string) {
+	o.t.Helper()
+	token, hash := access.NewToken()
+	o.do(access.Request{Do: access.AddToken, Name: account, TokenHash: hash, Limit: limit})
+	return token, access.TokenID(hash)
+}
+
+// write creates an open node, or sets its data.
+func (o *teams) write(path, data string) (zxid int64) {
+	o.t.Helper()
+	return o.super.do(sdk.Op{Kind: sdk.OpPut, Path: path, Data: []byte(data), ACL: sdk.OpenACL()}).Zxid
+}
+
+// connect logs in to an account with its password, or with a token, or not at all.
+func (o *teams) connect(login string, options ...client.Option) *client.Conn {
+	o.t.Helper()
+	if access.IsToken(login) {
+		options = append(options, client.Token(login))
+	} else if login != "" {
+		options = append(options, client.UserInfo(login, password))
+	}
+	return connect(o.t, o.url, append(options, client.NoReconnect())...)
+}
+
+func subscribe(t *testing.T, conn *client.Conn, subject string) *client.Subscription {
+	t.Helper()
+	sub, err := conn.SubscribeSync(subject)
+	if err = cmp.Or(err, conn.FlushTimeout(patience)); err != nil {
+		t.Fatal(err)
+	}
+	return sub
+}
+
+// hears checks the next messages of a subscription, each as SUBJECT=BODY.
+func hears(t *testing.T, who string, sub *client.Subscription, want ...string) {
+	t.Helper()
+	var got []string
+	for len(got) == 0 || got[len(got)-1] != want[len(want)-1] && len(got) < len(want) {
+		msg := heard(t, sub)
+		got = append(got, fmt.Sprintf("%s=%s", msg.Subject, msg.Data))
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("%s hears %q, want %q", who, got, want)
+	}
+}
+
+// changePage is a reply to a request to follow.
+type changePage struct {
+	Current  bool
+	After    string
+	Messages []struct {
+		Subject, Body string
+		Headers       map[string]string
+	}
+	Error struct {
+		Code sdk.Code
+		Text string
+	}
+}
+
+func (p changePage) lines() (lines []string) {
+	for _, m := range p.Messages {
+		lines = append(lines, m.Subject+"="+m.Body)
+	}
+	return lines
+}
+
+func follow(t *testing.T, conn *client.Conn, format string, args ...any) (p changePage) {
+	t.Helper()
+	msg, err := conn.Request("grove-service.follow", fmt.Appendf(nil, format, args...), patience)
+	if err == nil {
+		err = json.Unmarshal(msg.Data, &p)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
 }

@@ -1,18 +1,28 @@
 package nats_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	client "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // settledStatus returns the status of the adapter once that is idle.
@@ -129,6 +139,113 @@ func TestNoStreamStoresADirectMessage(t *testing.T) {
 		}
 		if _, err := js.PublishMsg(untilHang(t), msg); !jsapi.IsConflict(err) {
 			t.Errorf("the stream answers %v", err)
+		}
+	})
+}
+
+// changeCounter counts the changes that the feeds without a login return.
+type changeCounter struct {
+	*core.Node
+	changes atomic.Int64
+}
+
+func (h *changeCounter) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	opened, err := h.Node.Follow(ctx, want)
+	return changeCountingFeed{opened, &h.changes}, err
+}
+
+type changeCountingFeed struct {
+	sdk.Feed
+	changes *atomic.Int64
+}
+
+func (f changeCountingFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
+	n, err := f.Feed.Next(ctx, dst)
+	for _, txn := range dst[:n] {
+		f.changes.Add(int64(len(txn.Changes)))
+	}
+	return n, err
+}
+
+func TestDirectPublisherReadsOnlyWantedChanges(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openWithoutTeams(t, feed.Limits{})
+		host := &changeCounter{Node: o.node}
+		o.adapter = start(t, host, []string{"feed", "read", "as:ip", "streams"}, map[string]any{"rest": true, "store_dir": t.TempDir(), "listen": "127.0.0.1:0"})
+		await(t, "the adapter listens", func() bool { o.url, _ = o.adapter.Ready(); return o.url != "" })
+		conn := o.connect("")
+		await(t, "the adapter publishes", o.adapter.publishes)
+		sleeps := func() {
+			t.Helper()
+			for range 5 {
+				host.changes.Store(0)
+				o.write("/other", "")
+				time.Sleep(10 * time.Millisecond)
+				synctest.Wait()
+			}
+			if n := host.changes.Load(); n > 0 {
+				t.Fatalf("the adapter reads a change that nobody wants %d times", n)
+			}
+		}
+		for i := range 3 {
+			sleeps()
+			plain := subscribe(t, conn, fmt.Sprint("grove.*.n", i))
+			o.write(fmt.Sprint("/n", i), "")
+			hears(t, "a new subscriber", plain, fmt.Sprint("grove.created.n", i, "="))
+		}
+		sleeps()
+		late := subscribe(t, conn, "grove.*.other")
+		fresh, err := jetStream(t, conn).CreateConsumer(untilHang(t), "GROVE", jetstream.ConsumerConfig{DeliverPolicy: jetstream.DeliverNewPolicy})
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.write("/other", "new")
+		hears(t, "a subscriber from just before the stream", late, "grove.changed.other=new")
+		takes(t, fresh, "changed.other=new")
+	})
+}
+
+func TestPlainSubscriberGetsTheSameHeadersWhileTheStreamRests(t *testing.T) {
+	names := map[bool][]string{}
+	for _, rest := range []bool{false, true} {
+		natstest.Run(t, func(t *testing.T) {
+			o := openTeams(t, map[string]any{"rest": rest})
+			plain := subscribe(t, o.connect(""), "grove.*.n")
+			o.write("/n", "")
+			names[rest] = slices.Sorted(maps.Keys(heard(t, plain).Header))
+		})
+	}
+	if !slices.Equal(names[true], names[false]) {
+		t.Errorf("got %q at rest, and otherwise %q", names[true], names[false])
+	}
+}
+
+// Up to release 0.5.0, each stream began at 1.
+func TestConsumerThatStartsAtOneGetsAllAndNoGap(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		conn := o.connect(o.tokenFor("ann", "/red/n"))
+		startAtOne := func(name string) jetstream.Consumer {
+			c, err := jetStream(t, conn).CreateConsumer(untilHang(t), "GROVE", jetstream.ConsumerConfig{
+				Durable: name, DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: 1,
+				FilterSubjects: []string{"grove.*.red.n", "grove.gap"},
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			sleep.For(t.Context(), 10*time.Second) // the publisher checks the start meanwhile
+			return c
+		}
+		early := startAtOne("early")
+		o.write("/red/n", "1")
+		natstest.Settle()
+		late := startAtOne("late")
+		o.write("/red/n", "2")
+		takes(t, early, "created.red.n=1", "changed.red.n=2")
+		takes(t, late, "created.red.n=1", "changed.red.n=2")
+		state := infoOfStream(t, conn).State
+		if state.FirstSeq <= 1 || state.LastSeq >= 1<<53 {
+			t.Errorf("the stream has the numbers %d to %d, want high ones that are exact in JavaScript", state.FirstSeq, state.LastSeq)
 		}
 	})
 }

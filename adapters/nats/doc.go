@@ -34,9 +34,9 @@
 //
 //  1. Package spaces leaves out the spaces of teams. One member runs package publisher, which continues after the
 //     stream's last message, and stores every change once and in order. Package leader chooses the member that leads an
-//     embedded stream. For an external server, the members compete for a lock of package treeclient (election.go).
+//     embedded stream. For an external server, the members compete for a lock of package treeclient (publish.go).
 //  2. These subscribers hear what that publisher sends to the stream. With [Settings.Rest] there is no such stream until a
-//     client uses it (activator.go), and one member sends only what they subscribe to (direct.go). It sleeps in package
+//     client uses it (rest.go), and one member sends only what they subscribe to (direct.go). It sleeps in package
 //     fanout while other nodes change. At the first use, package backlog fills the stream through package restore, while
 //     package hold keeps the JetStream requests waiting.
 //  3. Package kv runs beside that publisher, reads only its subtree's changes, and stores only the present values.

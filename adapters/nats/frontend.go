@@ -23,6 +23,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
 	"github.com/grove-coordination/grove/adapters/nats/internal/leader"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/outage"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/adapters/nats/internal/store"
@@ -289,3 +290,101 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 	}
 	return f.keepPublishing(ctx, host, member, b)
 }
+
+// The adapter stops while its Grove server pauses for lack of disk space or memory. Its copy of the stream would otherwise
+// fill the disk, and it would get requests that it cannot answer. To the other members it is a server that was stopped.
+
+// pauseInterval is how often the adapter asks whether its server has room again.
+const pauseInterval = time.Second
+
+var errPaused = errors.New("the Grove server has paused for lack of disk space or memory")
+
+// followOutages gives the adapter a signal that follows its server, until stop is called.
+func (f *Frontend) followOutages(ctx context.Context) (stop func()) {
+	f.outages = new(sdk.OutageSignal)
+	ctx, cancel := context.WithCancel(ctx)
+	var following sync.WaitGroup
+	following.Go(func() { outage.Follow(ctx, f.whole, f.outages, f.log) })
+	return func() {
+		cancel()
+		following.Wait()
+	}
+}
+
+// serveUntilPause waits for the end of a pause, and calls serve. It returns errPaused when the next pause has ended serve.
+func (f *Frontend) serveUntilPause(ctx context.Context, host sdk.Host, member *cluster.Member) error {
+	if outage, _ := f.outages.Current(); isPaused(outage) {
+		f.setReady("", errPaused)
+		if !awaitStatus(ctx, host, hasRoom) {
+			return context.Cause(ctx)
+		}
+	}
+	serving, stop := context.WithCancelCause(ctx)
+	watched := make(chan struct{})
+	go func() { // ends with serving
+		defer close(watched)
+		if _, err := f.outages.Await(serving, isPaused); err == nil {
+			stop(errPaused)
+		}
+	}()
+	err := f.serve(serving, host, member)
+	stop(nil)
+	<-watched
+	if errors.Is(context.Cause(serving), errPaused) {
+		return errPaused
+	}
+	return err
+}
+
+// awaitStatus waits until the status of the server is as wanted. It returns false if ctx ends first.
+func awaitStatus(ctx context.Context, host sdk.Host, wanted func(sdk.Status) bool) bool {
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(pauseInterval):
+		}
+		if status, err := host.Status(ctx); err == nil && wanted(status) {
+			return true
+		}
+	}
+}
+
+func isPaused(outage sdk.Outage) bool { return outage == sdk.OutagePaused }
+
+// hasRoom reports whether a pause is over. A server that only helps with deletes needs its last space for the log.
+func hasRoom(status sdk.Status) bool { return status.Serving && status.Shortage() == "" }
+
+// unlessRetired calls serve, and ends it when a rescue has retired the member. It then reports that reason until ctx ends.
+// A retired member thus runs no embedded server, and has no connection to an external server, which the successor may use.
+func (f *Frontend) unlessRetired(ctx context.Context, serve func(context.Context) error) error {
+	if !startsRetired(ctx, f.whole) {
+		serving, stop := context.WithCancelCause(ctx)
+		var watching sync.WaitGroup
+		watching.Go(func() { // ends with serving
+			if outage, err := f.outages.Await(serving, isRetired); err == nil {
+				stop(outage)
+			}
+		})
+		err := serve(serving)
+		stop(nil)
+		watching.Wait()
+		if context.Cause(serving) != sdk.OutageRetired {
+			return err
+		}
+	}
+	f.report(sdk.OutageRetired)
+	<-ctx.Done()
+	return nil
+}
+
+// startsRetired asks the host itself, because the adapter's signal may not have the first state yet.
+func startsRetired(ctx context.Context, host sdk.Host) bool {
+	if status, err := host.Status(ctx); err != nil || status.Role != "shutdown" {
+		return false
+	}
+	outage, _ := sdk.Complete(host).AwaitOutage(ctx, "unknown") // no member is in that state, so the call returns at once
+	return isRetired(outage)
+}
+
+func isRetired(outage sdk.Outage) bool { return outage == sdk.OutageRetired }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -16,9 +17,11 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // A subscriber that knows nothing of JetStream sees each change, with all that is told of it.
@@ -318,6 +321,67 @@ func TestServeEndsWithItsContext(t *testing.T) {
 		cancel()
 		if err := configured(t, map[string]any{"store_dir": t.TempDir(), "listen": "127.0.0.1:0"}).Serve(ctx, newTree()); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+// startingHost refuses calls until a time, and then has the stream of one account.
+type startingHost struct {
+	sdk.Host
+	sdk.StreamKeeper
+	until time.Time
+}
+
+func (h startingHost) Status(context.Context) (sdk.Status, error) {
+	return sdk.Status{Serving: time.Now().After(h.until)}, nil
+}
+
+func (h startingHost) AwaitStreams(context.Context, uint64) (sdk.Streams, error) {
+	if !time.Now().After(h.until) {
+		return sdk.Streams{}, sdk.OutageStarting
+	}
+	return sdk.Streams{Version: 1, List: []sdk.Stream{{ID: 7}}}, nil
+}
+
+func TestAdapterAsksAStartingMemberAgainForItsStreams(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		host := startingHost{until: time.Now().Add(time.Second)}
+		f := &Frontend{whole: host, activator: newActivator(host, nil)}
+		defer f.wakeForAccountStreams(t.Context())()
+		if ids := f.listStreamIDs(t.Context()); !slices.Equal(ids, []int64{7}) {
+			t.Errorf("the streams are %v", ids)
+		}
+		time.Sleep(time.Second)
+		if isOpen(f.activator.used) {
+			t.Error("the embedded server still rests")
+		}
+	})
+}
+
+// starting is a node that does not answer at first.
+type starting struct {
+	sdk.Host
+	refusals int
+}
+
+func (s *starting) Status(context.Context) (sdk.Status, error) {
+	if s.refusals--; s.refusals >= 0 {
+		return sdk.Status{}, errors.New("the node is away")
+	}
+	return sdk.Status{LoginRequired: true}, nil
+}
+
+// An adapter that starts before its node waits for it.
+func TestVisibilityWaitsForTheServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		got, err := Settings{}.visibility(t.Context(), &starting{refusals: 3})
+		if err != nil || got != message.ShowNone {
+			t.Errorf("%v, %v; want what the node says of logins", got, err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := (Settings{}).visibility(ctx, &starting{refusals: 3}); err == nil {
+			t.Error("it waited for the node after it was stopped")
 		}
 	})
 }

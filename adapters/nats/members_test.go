@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,10 +15,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // story is what happens to a cluster. Each step is a verb and the digits of the servers that it concerns; see fleet.play.
@@ -194,4 +200,326 @@ func TestStreamSurvivesChangesOfMembers(t *testing.T) {
 			})
 		})
 	}
+}
+
+// fleet runs the adapters of a cluster whose members change. They share one real tree, and the test decides who the members
+// are. Only the test's goroutine calls its methods, except link.
+type fleet struct {
+	t            *testing.T
+	tree         *core.Node
+	dir          string
+	form         bool // the setting form
+	adapters     map[string]*adapter
+	written      int            // changes
+	readers      []*fleetReader // that of the shared stream comes first
+	*fleetReader                // as which the methods connect
+
+	prepare func(id string, f *Frontend, host sdk.Host) sdk.Host // may change an adapter and its host; may be nil
+
+	mu      sync.Mutex // guards the fields below
+	members []string
+	relays  map[string]*Relay // of the servers that run
+}
+
+// fleetReader has a durable consumer in one stream.
+type fleetReader struct {
+	token   string // "" for the shared stream
+	account string // of NATS
+	late    bool   // it was added while a member was away
+	taken   int    // changes that the consumer has acknowledged
+	others  int    // messages of its stream beyond the written changes
+}
+
+// addTeam adds an account whose own stream has all changes.
+func (f *fleet) addTeam() {
+	until(f.t, "newest level", func() bool { return f.tree.Level() == core.FeatureLevel })
+	name := fmt.Sprint("team", len(f.readers))
+	token, hash := access.NewToken()
+	var reply access.Reply
+	for _, r := range []access.Request{{Do: access.AddAccount}, {Do: access.AddToken, TokenHash: hash}, {Do: access.SetStream, Paths: []string{"/"}}} {
+		var err error
+		r.Name = name
+		reply, err = f.tree.Access(f.t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, r)
+		f.must(err)
+	}
+	f.readers = append(f.readers, &fleetReader{token: token, late: len(f.adapters) < len(f.members), account: embedded.StreamAccountName(reply.Streams[0].ID)})
+}
+
+// eachReader calls do once for each stream.
+func (f *fleet) eachReader(do func()) {
+	for _, f.fleetReader = range f.readers {
+		do()
+	}
+	f.fleetReader = f.readers[0]
+}
+
+// withAccounts is a fleetHost with all capabilities of the tree.
+type withAccounts struct{ fleetHost }
+
+func (h withAccounts) WrappedHost() sdk.Host { return h.Host }
+
+func openFleet(t *testing.T, form bool) *fleet {
+	f := &fleet{t: t, dir: t.TempDir(), form: form, adapters: map[string]*adapter{}, relays: map[string]*Relay{}}
+	f.fleetReader = &fleetReader{account: "$G"}
+	f.readers = []*fleetReader{f.fleetReader}
+	peer, err := net.Listen("tcp", "127.0.0.1:0")
+	f.must(err)
+	f.tree, err = core.Open(core.Config{
+		ID: "tree", Dir: filepath.Join(f.dir, "tree"), PeerListener: peer, Logger: quiet, Disk: disktest.New(), SegmentSize: 1 << 20,
+		MaxTimeout: time.Hour,
+	})
+	f.must(err)
+	t.Cleanup(func() {
+		for id := range f.adapters {
+			f.kill(id)
+		}
+		_ = f.tree.Close()
+	})
+	until(t, "the tree serves", func() bool {
+		status, err := f.tree.Status(t.Context())
+		return err == nil && status.Serving
+	})
+	return f
+}
+
+func (f *fleet) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// fleetHost is the tree as one server of the fleet sees it.
+type fleetHost struct {
+	sdk.Host
+	fleet *fleet
+	id    string
+}
+
+func (h fleetHost) Status(ctx context.Context) (sdk.Status, error) {
+	status, err := h.Host.Status(ctx)
+	h.fleet.mu.Lock()
+	defer h.fleet.mu.Unlock()
+	status.NodeID, status.Members = h.id, nil
+	status.Serving = status.Serving && slices.Contains(h.fleet.members, h.id)
+	for _, id := range h.fleet.members {
+		status.Members = append(status.Members, sdk.Member{ID: id})
+	}
+	return status, err
+}
+
+func (f *fleet) link(_ context.Context, member string) (net.Conn, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	relay := f.relays[member]
+	if relay == nil || !slices.Contains(f.members, member) {
+		return nil, fmt.Errorf("%s is not a running member", member)
+	}
+	near, far := net.Pipe()
+	go relay.Serve(far) // ends with the connection
+	return near, nil
+}
+
+// setMember adds a member to the list, or removes it.
+func (f *fleet) setMember(id string, is bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.members = slices.DeleteFunc(f.members, func(m string) bool { return m == id })
+	if is {
+		f.members = append(f.members, id)
+	}
+}
+
+// start starts a server. All its addresses are new, as those of a member that has moved.
+func (f *fleet) start(id string) {
+	relay, err := NewRelay()
+	f.must(err)
+	relay.Start(f.link, func() error { return nil })
+	f.mu.Lock()
+	f.relays[id] = relay
+	f.mu.Unlock()
+	settings := map[string]any{"relay": relay.Setting(), "form": f.form, "store_dir": filepath.Join(f.dir, id), "listen": ReserveAddress(f.t)}
+	frontend, host := configured(f.t, settings), sdk.Host(fleetHost{f.tree, f, id})
+	if f.prepare != nil {
+		host = f.prepare(id, frontend, host)
+	}
+	f.adapters[id] = run(f.t, frontend, host)
+}
+
+// cut ends the connections of a server to the others.
+func (f *fleet) cut(id string) {
+	f.mu.Lock()
+	relay := f.relays[id]
+	delete(f.relays, id)
+	f.mu.Unlock()
+	if relay != nil {
+		f.must(relay.Close())
+	}
+}
+
+// stop stops a server, which hands over what it leads.
+func (f *fleet) stop(id string) {
+	f.adapters[id].stop(f.t)
+	delete(f.adapters, id)
+	f.cut(id)
+}
+
+// kill stops a server without a word to the others.
+func (f *fleet) kill(id string) {
+	f.cut(id)
+	f.stop(id)
+}
+
+// connect connects to a server that is ready.
+func (f *fleet) connect(id string) (jetstream.JetStream, error) {
+	where, err := f.adapters[id].Ready()
+	if err != nil {
+		return nil, err
+	}
+	url, _, _ := strings.Cut(where, " ")
+	conn, err := nats.Connect(url, nats.Token(f.token), nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond))
+	if err != nil {
+		return nil, err
+	}
+	return jetstream.New(conn)
+}
+
+// await waits until a question to the first running member has no complaint.
+func (f *fleet) await(ask func(ctx context.Context, js jetstream.JetStream) error) {
+	f.t.Helper()
+	id := f.members[slices.IndexFunc(f.members, func(id string) bool { return f.adapters[id] != nil })]
+	tick := time.NewTicker(200 * time.Millisecond)
+	defer tick.Stop()
+	began := time.Now()
+	for deadline := began.Add(hangTimeout(f.t)); ; <-tick.C {
+		for id, a := range f.adapters {
+			if len(a.done) > 0 {
+				f.t.Fatalf("%s has ended", id) // the cleanup says why
+			}
+		}
+		js, err := f.connect(id)
+		if err == nil {
+			ctx, cancel := context.WithTimeout(f.t.Context(), attemptTimeout(4*time.Second, began))
+			err = ask(ctx, js)
+			cancel()
+			js.Conn().Close()
+			if err == nil {
+				return
+			}
+		}
+		if time.Now().After(deadline) {
+			f.t.Fatalf("waited too long at %s in %s: %v", id, f.account, err)
+		}
+	}
+}
+
+// write makes five changes, each in a transaction of its own.
+func (f *fleet) write() {
+	opened, err := f.tree.Open(f.t.Context(), sdk.Login{Timeout: time.Hour}) // a busy machine must not end the session
+	f.must(err)
+	session := treeclient.Session{Caller: sdk.NewCaller(opened)}
+	defer session.Close(f.t.Context())
+	for range 5 {
+		_, err := session.Do(f.t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprintf("/c%03d", f.written), ACL: sdk.OpenACL()})
+		f.must(err)
+		f.written++
+		f.await(func(ctx context.Context, js jetstream.JetStream) error {
+			stream, err := js.Stream(ctx, "GROVE")
+			if err == nil && stream.CachedInfo().State.Msgs != uint64(f.written+f.others) {
+				err = fmt.Errorf("the stream has %d of %d messages", stream.CachedInfo().State.Msgs, f.written+f.others)
+			}
+			return err
+		})
+	}
+}
+
+// consume lets the durable consumer read all changes. It may get some again, but must miss none.
+func (f *fleet) consume() {
+	f.await(func(ctx context.Context, js jetstream.JetStream) error {
+		consumer, err := js.Consumer(ctx, "GROVE", "mine")
+		if err != nil && f.taken == 0 {
+			consumer, err = js.CreateConsumer(ctx, "GROVE", jetstream.ConsumerConfig{Durable: "mine", MaxAckPending: 1, AckWait: time.Second})
+		}
+		for err == nil && f.taken < f.written {
+			var msg jetstream.Msg
+			end, _ := ctx.Deadline()
+			if msg, err = consumer.Next(jetstream.FetchMaxWait(max(time.Second, time.Until(end)/4))); err != nil {
+				break
+			}
+			switch want := fmt.Sprintf("grove.created.c%03d", f.taken); {
+			case msg.Subject() == "grove.progress":
+			case msg.Subject() > want:
+				f.t.Fatalf("the consumer got %s, want %s", msg.Subject(), want)
+			case msg.Subject() == want:
+				f.taken++
+			}
+			err = msg.DoubleAck(ctx)
+		}
+		return err
+	})
+}
+
+// messageFiles returns the files in which a server keeps the messages of the replicated stream.
+func (f *fleet) messageFiles(id string) []string {
+	files, err := filepath.Glob(filepath.Join(f.dir, id, "cluster/jetstream", f.account, "streams/GROVE/msgs/*.blk"))
+	f.must(err)
+	return files
+}
+
+// verify checks that changes reach the stream and the consumer, that both have a replica on each member and on no other
+// server, and that the replicas of the running members are complete.
+func (f *fleet) verify() {
+	f.write()
+	f.eachReader(f.verifyStream)
+}
+
+func (f *fleet) verifyStream() {
+	f.consume()
+	f.await(func(ctx context.Context, js jetstream.JetStream) error {
+		stream, err := js.Stream(ctx, "GROVE")
+		if err != nil {
+			return err
+		}
+		if n := stream.CachedInfo().Config.Replicas; f.late && n < len(f.members) && n == len(f.adapters) {
+			return f.checkFiles() // NATS gives an absent server no copy of a new stream
+		} else if n != len(f.members) {
+			return fmt.Errorf("the stream has %d replicas for %v", n, f.members)
+		}
+		if len(f.members) == 1 {
+			return nil // it may be standalone
+		}
+		consumer, err := stream.Consumer(ctx, "mine")
+		if err != nil {
+			return err
+		}
+		for what, group := range map[string]*jetstream.ClusterInfo{"stream": stream.CachedInfo().Cluster, "consumer": consumer.CachedInfo().Cluster} {
+			if group == nil || len(group.Replicas) != len(f.members)-1 {
+				return fmt.Errorf("the %s is at %+v, the members are %v", what, group, f.members)
+			}
+			for id := range f.adapters {
+				current := slices.ContainsFunc(group.Replicas, func(p *jetstream.PeerInfo) bool { return p.Name == id && p.Current })
+				if slices.Contains(f.members, id) && id != group.Leader && !current {
+					return fmt.Errorf("the %s is not current at %s", what, id)
+				}
+			}
+		}
+		return f.checkFiles()
+	})
+}
+
+// checkFiles returns an error unless every running member has every change in its files.
+func (f *fleet) checkFiles() error {
+	for _, id := range f.members {
+		var held strings.Builder
+		for _, file := range f.messageFiles(id) {
+			data, _ := os.ReadFile(file) // a repair may just have deleted it
+			held.Write(data)
+		}
+		for i := range f.written {
+			if f.adapters[id] != nil && !strings.Contains(held.String(), fmt.Sprintf("grove.created.c%03d", i)) {
+				return fmt.Errorf("%s lacks change %d of %d", id, i, f.written)
+			}
+		}
+	}
+	return nil
 }

@@ -3,8 +3,12 @@ package nats
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -15,7 +19,12 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/leader"
 	"github.com/grove-coordination/grove/adapters/nats/internal/missing"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/rights"
+	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
+	"github.com/grove-coordination/grove/adapters/nats/internal/token"
+	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
 // changeDelay is the pause after the stream has got another leader. Its server takes messages a moment after it says so.
@@ -146,4 +155,118 @@ func (f *Frontend) answerMissing(ctx context.Context, b *broker, target publishe
 		responder.Start(ctx, server.DEFAULT_GLOBAL_ACCOUNT)
 	}
 	return func() { cancel(); responder.Wait() }
+}
+
+// treeDir returns the node below which the adapters coordinate. Adapters with the same NATS servers and the same
+// stream share one node.
+func (s Settings) treeDir() string {
+	servers := strings.Split(s.URL, ",")
+	slices.Sort(servers)
+	if s.Token != "" { // teams can have streams of one name in different NATS accounts
+		servers = append(servers, s.Token)
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %s %v", servers, s.Stream, s.Subject, s.JetStream))
+	return sdk.FrontendsRoot + "/nats/" + hex.EncodeToString(sum[:8])
+}
+
+// lockPath returns the node that the publisher for an external server holds.
+func (s Settings) lockPath() string { return s.treeDir() + "/owner" }
+
+// joinLeaders returns this member's part in publishing to an embedded stream. The caller must close it.
+func (f *Frontend) joinLeaders(host sdk.Host, b *broker) (*leader.Member, error) {
+	c := leader.Config{
+		Conn: b.conn, JetStream: b.js, Stream: f.settings.Stream, Ledger: f.ledger, Host: host,
+		StandBy: func(publisher string) { f.standBy(b.address(), publisher) }, Log: f.log,
+	}
+	if b.cluster != nil {
+		c.Self, c.Server = b.server.NATS.Name(), b.server.NATS
+	}
+	return leader.Join(c)
+}
+
+// elect waits until this adapter is the publisher for an external server. The context that it returns ends when the adapter
+// loses that role, and resign passes the role on.
+//
+// The election saves work, and on plain NATS it prevents duplicates. A stream has each change once and in order even
+// without it. So if the adapters may not write the lock's node, they all publish.
+func (f *Frontend) elect(ctx context.Context, host sdk.Host, b *broker) (elected context.Context, resign func(), err error) {
+	elected, resign, err = treeclient.Lock(ctx, host, f.settings.lockPath(), func(owner string) { f.standBy(b.address(), owner) })
+	if errors.Is(err, sdk.CodeNoAuth) {
+		f.warnNoElection.Do(func() {
+			f.log.Warn("every server publishes: permit the publishers to write below /grove/frontends, so that they elect one", "error", err)
+		})
+		return ctx, func() {}, nil
+	}
+	return elected, resign, err
+}
+
+// standBy records that another server publishes. This one is ready all the same.
+func (f *Frontend) standBy(address, owner string) {
+	where := fmt.Sprintf("%s (%s publishes)", address, owner)
+	if before, _ := f.state(); before != where {
+		f.log.Info("another server publishes the changes", "owner", owner)
+	}
+	f.publisher.StandBy()
+	f.standby.Store(true)
+	f.setReady(where, nil)
+}
+
+// logIn returns the identities of the token in Settings.Token. It reads the file each time, so the adapter continues with
+// the next token when one ends.
+func (s Settings) logIn(ctx context.Context, host sdk.Host) ([]sdk.Identity, error) {
+	text, err := textfile.Read(s.Token)
+	if err != nil {
+		return nil, fmt.Errorf("token: %w", err)
+	}
+	who, err := sdk.LogIn(ctx, host, sdk.Credentials{Secret: strings.TrimSpace(text), Frontend: "nats", AccountsOnly: true})
+	if err != nil {
+		return nil, fmt.Errorf("token: %s: %w", s.Token, err)
+	}
+	return who, nil
+}
+
+// asToken returns a host that shows what the token may read.
+func (s Settings) asToken(host sdk.Host) sdk.Host {
+	return spaces.As(host, func(ctx context.Context) ([]sdk.Identity, error) { return s.logIn(ctx, host) })
+}
+
+// runStream runs the publisher for a stream. With a token, the stream gets a gap and a snapshot when that may read more.
+func (f *Frontend) runStream(ctx context.Context, host sdk.Host, b *broker, t publisher.Target) (stored int, err error) {
+	stream := rights.Stream{Target: t, JetStream: b.js, Format: f.settings.format(f.visibility)}
+	if f.settings.Token == "" {
+		_, err := rights.Apply(ctx, stream, nil, rights.Record{}) // a publisher with a token may have filled it
+		if err != nil {
+			return 0, err
+		}
+		return f.publisher.RunStream(ctx, f.publisherConfig(host, b), t)
+	}
+	return f.carry(ctx, func(ctx context.Context, turn token.Turn) (int, error) {
+		if err := turn.Begin(ctx, stream); err != nil {
+			return 0, err
+		}
+		c := f.publisherConfig(turn.Host, b)
+		c.GainOf = rights.GainOf
+		return f.publisher.RunStream(ctx, c, t)
+	})
+}
+
+// runPlain runs the publisher without JetStream. With a token, the subscribers get a gap when that may read more.
+func (f *Frontend) runPlain(ctx context.Context, host sdk.Host, b *broker) (sent int, err error) {
+	if f.settings.Token == "" {
+		return f.publisher.RunPlain(ctx, f.publisherConfig(host, b), b.conn)
+	}
+	return f.carry(ctx, func(ctx context.Context, turn token.Turn) (int, error) {
+		if turn.BeginPlain() {
+			f.publisher.StandBy() // so it begins with a gap
+		}
+		return f.publisher.RunPlain(ctx, f.publisherConfig(turn.Host, b), b.conn)
+	})
+}
+
+func (f *Frontend) carry(ctx context.Context, publish token.Publish) (int, error) {
+	who, err := f.settings.logIn(ctx, f.whole)
+	if err != nil {
+		return 0, err
+	}
+	return f.token.Run(ctx, f.whole, who, publish)
 }

@@ -16,6 +16,7 @@ import (
 	client "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
@@ -310,4 +311,74 @@ func filteredGap(t *testing.T, wrap func(*core.Node) sdk.Host) {
 	if want := []string{"grove.deleted.app.goes gone", "grove.deleted.app gone", "grove.snapshot end"}; !slices.Equal(got, want) {
 		t.Errorf("a later subscriber got %q, want %q", got, want)
 	}
+}
+
+func TestSnapshotAfterGap(t *testing.T) {
+	natstest.Subtest(t, "shown by the core", func(t *testing.T) {
+		node, w, want := grown(t)
+		want["/closed"] = "" // like the feed, it is for who may see everything
+		snapshotAfterGap(t, node, w, want)
+	})
+	natstest.Subtest(t, "read", func(t *testing.T) {
+		node, w, want := grown(t)
+		snapshotAfterGap(t, mute{node}, w, want)
+	})
+}
+
+// An adapter that finds a snapshot without an end takes it again.
+func TestSnapshotIsFinishedByTheNext(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		node, _, want := grown(t)
+		ns := startServer(t, nil)
+		js := jetStream(t, connect(t, ns.ClientURL()))
+		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}}); err != nil {
+			t.Fatal(err)
+		}
+		status, err := node.Status(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		left := client.NewMsg("grove.snapshot.open")
+		for key, value := range map[string]string{
+			"Grove-Zxid": fmt.Sprint(status.Floor), "Grove-Idx": "0", "Grove-Txn-Size": "1", "Grove-Kind": "snapshot", "Grove-Snapshot": "true",
+		} {
+			left.Header.Set(key, value)
+		}
+		left.Header.Set("Grove-Seal", nats.Signature("GROVE", 1, left.Header))
+		if _, err := js.PublishMsg(t.Context(), left); err != nil {
+			t.Fatal(err)
+		}
+		a := start(t, mute{node}, grants, map[string]any{"url": ns.ClientURL(), "elect": false})
+		var got map[string]string
+		var counts map[string]int
+		await(t, "subscriber knows all", func() bool {
+			got, counts = replay(stream(t, ns.ClientURL(), 1))
+			return counts["snapshotend"] > 0 && counts["deleted"] > 0 && got["/open/n9"] == ""
+		})
+		a.stop()
+		check(t, got, want)
+		if counts["gap"]+counts["gapfollows"] != 0 {
+			t.Errorf("messages %v", counts)
+		}
+	})
+}
+
+func snapshotAfterGap(t *testing.T, node sdk.Host, w writer, want map[string]string) {
+	t.Helper()
+	ns := startServer(t, nil)
+	a := start(t, node, grants, map[string]any{"url": ns.ClientURL()})
+	await(t, "adapter publishes", a.publishes)
+	w.create("/open/last", "l")
+	want["/open/last"] = "l"
+	var got map[string]string
+	var counts map[string]int
+	await(t, "last change is stored", func() bool {
+		got, counts = replay(stream(t, ns.ClientURL(), 1))
+		return got["/open/last"] == "l"
+	})
+	check(t, got, want)
+	if counts["gapfollows"] != 1 || counts["snapshotend"] != 1 || counts["snapshottrue"] < len(want)-1 {
+		t.Errorf("messages %v", counts)
+	}
+	a.stop()
 }

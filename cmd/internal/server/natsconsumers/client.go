@@ -1,7 +1,7 @@
 // Package natsconsumers lets a server ask its NATS frontend for the consumers, and helps it name their owners.
 //
 // For each listing the server takes a connection from the relay, sends the viewer, and reads the reply. So no NATS
-// login is involved. The other end is in adapters/nats/listings.go.
+// login is involved. The other end is in adapters/nats/consumers.go.
 package natsconsumers
 
 import (

@@ -5,6 +5,8 @@ package nats
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,7 +15,56 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
+	"github.com/grove-coordination/grove/sdk"
 )
+
+// Two adapters compete, each is stopped and started in turn, and the server goes away under them in mid-flight.
+// It needs real time: on virtual time a wait would end only after the adapters have published everything.
+func TestEveryChangeOnceThroughRestarts(t *testing.T) {
+	Parallel(t)
+	server, tree := newServer(t), newTree()
+	js := server.js()
+	start := func() *adapter { return run(t, configured(t, map[string]any{"url": server.url()}), tree) }
+	adapters := []*adapter{start(), start()}
+	for round := range 8 {
+		had := stored(js)
+		tree.grow(500)
+		until(t, "on its way", func() bool { return stored(js) > had })
+		switch round % 4 {
+		case 1:
+			server.stop()
+			server.start()
+		case 3:
+			adapters[round/4].stop(t)
+			adapters[round/4] = start()
+		}
+	}
+	want := tree.wants()
+	until(t, "all stored", func() bool { return stored(js) >= uint64(len(want)) })
+	for _, a := range adapters {
+		a.stop(t)
+	}
+	if err := compare(contents(t, js), want); err != nil {
+		t.Error(err)
+	}
+}
+
+// Much more than the window holds comes whole and in order.
+func TestPublishesFastInOrder(t *testing.T) {
+	Parallel(t)
+	server, tree := newServer(t), newTree()
+	tree.grow(5000)
+	began := time.Now()
+	run(t, configured(t, map[string]any{"url": server.url()}), tree)
+	js := server.js()
+	want := tree.wants()
+	until(t, "all stored", func() bool { return stored(js) == uint64(len(want)) })
+	t.Logf("%d changes in %v", len(want), time.Since(began).Round(time.Millisecond))
+	got := contents(t, js)
+	if !slices.Equal(got, want) {
+		t.Error(compare(got, want))
+	}
+}
 
 // forge publishes a message with all the headers of a change, as who knows of them would.
 func forge(t *testing.T, js jetstream.JetStream, zxid int64, more ...string) {
@@ -151,4 +202,39 @@ func TestStraysWhilePublishing(t *testing.T) {
 	for _, a := range adapters {
 		a.stop(t)
 	}
+}
+
+// What the server would refuse for its size is cut, and says so; it must not stop what comes after.
+func TestLargeDataAndPathAreCut(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		server, tree := newServer(t), newTree()
+		run(t, configured(t, map[string]any{"url": server.url()}), tree)
+		js := server.js()
+		long := "/" + strings.Repeat("€", 16<<10)
+		tree.add(
+			sdk.Change{Kind: sdk.Changed, Path: "/large", Data: make([]byte, testPayload)},
+			sdk.Change{Kind: sdk.Changed, Path: long, Data: []byte("x")},
+			sdk.Change{Kind: sdk.Changed, Path: "/a"},
+		)
+		until(t, "all stored", func() bool { return stored(js) == 3 })
+		stream, err := js.Stream(t.Context(), "GROVE")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, want := range []struct{ cut, cutPath string }{{"true", ""}, {"", "true"}, {"", ""}} {
+			msg, err := stream.GetMsg(t.Context(), uint64(i+1))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := msg.Header.Get(message.HeaderTruncated); got != want.cut {
+				t.Errorf("message %d: %s %q", i+1, message.HeaderTruncated, got)
+			}
+			if got := msg.Header.Get("Grove-Path-Truncated"); got != want.cutPath {
+				t.Errorf("message %d: %s %q", i+1, "Grove-Path-Truncated", got)
+			}
+			if i == 0 && len(msg.Data) < testPayload-1024 {
+				t.Errorf("cut to %d bytes", len(msg.Data))
+			}
+		}
+	})
 }

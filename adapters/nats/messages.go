@@ -1,6 +1,9 @@
 package nats
 
-import "github.com/grove-coordination/grove/adapters/nats/internal/message"
+import (
+	"github.com/grove-coordination/grove/adapters/nats/internal/asyncapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+)
 
 // Subject returns the subject for a change of path: <prefix>.<kind>.<path>, with "." for "/". In each component every byte
 // outside [A-Za-z0-9_=:@+~!,-] becomes %XX, so that subjects are plain ASCII, have no wildcards and can be turned back into
@@ -13,4 +16,16 @@ func Subject(prefix, kind, path string) string { return message.Subject(prefix, 
 func FilterRoot(prefix, filter string) (root string, ok bool) {
 	_, root, ok = message.ParseFilter(prefix, filter)
 	return root, ok
+}
+
+// AsyncAPI returns the AsyncAPI 3 description, as YAML, of what an adapter with these settings publishes and answers. It
+// uses Subject, Body, Service, Snapshot and Requests.
+func AsyncAPI(s Settings) ([]byte, error) {
+	if err := checkPrefix(s.Subject); err != nil {
+		return nil, err
+	}
+	if err := s.checkService(); err != nil {
+		return nil, err
+	}
+	return asyncapi.Describe(asyncapi.Config{Prefix: s.Subject, Body: s.Body, Service: s.Service, Snapshots: s.Snapshot, Requests: s.Requests})
 }

@@ -2,20 +2,86 @@ package nats_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	client "github.com/nats-io/nats.go"
 
+	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
+
+// Of two copies one publishes, and when it ends the other. Plain NATS has no fence: whatever two copies published would
+// be heard twice.
+func TestOneCopyPublishes(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		node, ns := openNode(t, feed.Limits{}), startServer(t, func(o *server.Options) { o.JetStream = false })
+		settings := map[string]any{"url": ns.ClientURL(), "jetstream": false}
+		conn := connect(t, ns.ClientURL())
+		sub, err := conn.SubscribeSync("grove.created.>")
+		if err != nil || conn.FlushTimeout(patience) != nil {
+			t.Fatal(err)
+		}
+		first := start(t, node, grants, settings)
+		await(t, "first publishes", first.publishes)
+		second := start(t, node, grants, settings)
+		await(t, "second stands by", second.standsBy)
+		w := openWriter(t, node)
+		say := func(round int) {
+			t.Helper()
+			for i := range 50 {
+				w.create(fmt.Sprintf("/r%d-%d", round, i), "x")
+			}
+			for i := range 50 {
+				if msg, want := heard(t, sub), fmt.Sprintf("grove.created.r%d-%d", round, i); msg.Subject != want {
+					t.Fatalf("heard %s, want %s", msg.Subject, want)
+				}
+			}
+		}
+		say(1)
+		first.stop()
+		await(t, "second publishes", second.publishes)
+		say(2)
+		w.do(sdk.Op{Kind: sdk.OpDelete, Path: ownerNode(t, w)}) // somebody deposes it: it comes back
+		await(t, "second publishes again", func() bool {
+			w.create("/probe", "")
+			w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/probe"})
+			_, err := sub.NextMsg(100 * time.Millisecond)
+			return err == nil
+		})
+		second.stop()
+	})
+}
+
+// Without the grant nobody is elected, and the stream has each change once all the same.
+func TestCopiesWithoutGrant(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
+		for range 2 {
+			defer start(t, node, []string{"feed"}, map[string]any{"url": ns.ClientURL()}).stop()
+		}
+		w := openWriter(t, node)
+		for i := range 100 {
+			w.create(fmt.Sprint("/n", i), "")
+		}
+		list := stream(t, ns.ClientURL(), 100)
+		for i, msg := range list {
+			if want := fmt.Sprint("grove.created.n", i); msg.Subject() != want || len(list) != 100 {
+				t.Fatalf("message %d of %d is %s, want %s", i, len(list), msg.Subject(), want)
+			}
+		}
+	})
+}
 
 var grantsWithIdentity = append(slices.Clip(grants), "as:frontend:nats")
 
@@ -158,49 +224,63 @@ func TestClientsCannotDisturbThePublisher(t *testing.T) {
 	})
 }
 
-// What a client makes JetStream write to the bucket is replaced with the state of the tree, also across a restart.
-func TestBucketIsRepaired(t *testing.T) {
+// hanging is a host whose feeds deliver nothing while it hangs.
+type hanging struct {
+	sdk.Host
+	resume atomic.Pointer[chan struct{}] // nil unless it hangs
+}
+
+func (h *hanging) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	feed, err := h.Host.Follow(ctx, want)
+	return hangingFeed{feed, h}, err
+}
+
+type hangingFeed struct {
+	sdk.Feed
+	host *hanging
+}
+
+func (f hangingFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
+	n, err := f.Feed.Next(ctx, dst)
+	if resume := f.host.resume.Load(); resume != nil {
+		select {
+		case <-*resume:
+		case <-ctx.Done():
+		}
+	}
+	return n, err
+}
+
+// The publisher keeps its role and hangs. The member that stands by says so, but only when a change passes the filter.
+func TestStandbyNoticesThatNothingIsPublished(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
-		node := openNode(t, feed.Limits{})
-		w := openWriter(t, node)
-		want := map[string]string{"a": "1", "b": "2", "c/2Ed": "3"}
-		w.create("/app", "")
-		w.create("/app/a", "1")
-		w.create("/app/b", "2")
-		w.create("/app/c.d", "3")
-		settings := map[string]any{"store_dir": t.TempDir(), "kv": "tree", "kv_path": "/app"}
-		a, url := embeddedAdapter(t, node, settings)
-		spoil := func() {
-			shows(t, url, want)
-			conn := connect(t, url)
-			written, err := conn.SubscribeSync("$KV.tree.>")
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, request := range []struct{ subject, key string }{
-				{"$JS.API.INFO", "c/2Ed"}, {"$JS.API.INFO", "new"}, {"$JS.API.DIRECT.GET.KV_tree.$KV.tree.a", "copy"},
-			} {
-				reply := "$KV.tree." + request.key
-				if err := conn.PublishRequest(request.subject, reply, nil); err != nil {
-					t.Fatal(err)
-				}
-				for heard(t, written).Subject != reply { // the others are repairs
-				}
-			}
-			if err := conn.PublishRequest("$JS.API.INFO", "$KV.tree.*", nil); err != nil { // must cost no key
-				t.Fatal(err)
-			}
+		nats.SetHealthTimeout(t, 250*time.Millisecond)
+		node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
+		host, w, conn := &hanging{Host: node}, openWriter(t, node), connect(t, ns.ClientURL())
+		first := start(t, host, grants, map[string]any{"url": ns.ClientURL(), "paths": []string{"/app"}})
+		defer first.stop()
+		await(t, "the first publishes", first.publishes)
+		second := start(t, node, grants, map[string]any{"url": ns.ClientURL(), "paths": []string{"/app"}, "service": "second"})
+		defer second.stop()
+		await(t, "the second stands by", second.standsBy)
+
+		resume := make(chan struct{})
+		host.resume.Store(&resume)
+		w.create("/filtered", "")
+		waits := w.do(sdk.Op{Kind: sdk.OpCreate, Path: "/app", ACL: sdk.OpenACL()})
+		var m nats.Metrics
+		await(t, "the second finds the change that waits", func() bool {
+			reply, err := conn.Request("second.status", nil, time.Minute)
+			m = nats.Metrics{}
+			return err == nil && json.Unmarshal(reply.Data, &m) == nil && strings.Contains(m.Why, "lacks zxid")
+		})
+		if want := fmt.Sprintf("lacks zxid %#x", waits.Zxid); !strings.HasSuffix(m.Why, want) || m.Publishes || m.LagZxid == 0 || m.LagMillis < 250 {
+			t.Errorf("%+v, want a lag and %q", m, want)
 		}
-		for round := range 2 {
-			spoil()
-			if round == 1 {
-				a.stop()
-				a, url = embeddedAdapter(t, node, settings)
-			}
-			want["b"] = fmt.Sprint("round ", round)
-			w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/app/b", Data: []byte(want["b"])})
-			shows(t, url, want)
+		if second.standsBy() {
+			t.Error("the second is ready although nothing is published")
 		}
-		a.stop()
+		close(resume)
+		await(t, "the second is ready again", second.standsBy)
 	})
 }
