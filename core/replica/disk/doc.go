@@ -7,7 +7,7 @@
 //   - Every read compares a checksum, and [Upkeep] finds and removes damage while the store is open.
 //   - With a [Cipher] the entries and the snapshots are encrypted, see encryption.go.
 //   - After the first write or sync that fails, the [Store] writes nothing more, see failure.go.
-//   - A lack of file descriptors or memory is no such failure until it has lasted, see shortage.go. [ReserveDescriptors]
+//   - A lack of file descriptors or memory is no such failure until it has lasted, see failure.go. [ReserveDescriptors]
 //     keeps some descriptors for the log.
 //   - Small appends bypass the page cache, see direct.go.
 //   - [OpenFolder] reads the folder of a stopped node, and [Create] makes one from a backup.

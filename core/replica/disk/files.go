@@ -1,9 +1,14 @@
 package disk
 
 import (
+	"encoding/binary"
 	"errors"
+	"fmt"
+	"hash/crc32"
+	"os"
 	"path/filepath"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft-wal/types"
@@ -127,4 +132,69 @@ func (m *metaStore) files() []types.SegmentInfo { return *m.list.Load() }
 // SetStable implements types.MetaStore.
 func (m *metaStore) SetStable(key, value []byte) error {
 	return m.failure.do("write "+string(key), func() error { return m.MetaStore.SetStable(key, value) })
+}
+
+// WriteFile writes a small file so that a power cut leaves all of it or nothing.
+func WriteFile(name, content string) error {
+	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*")
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(content)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return Rename(f.Name(), name)
+}
+
+// Rename gives a finished file its name, and makes the name durable. When that fails, the file is deleted.
+func Rename(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return errors.Join(err, os.Remove(from))
+	}
+	return SyncDir(filepath.Dir(to))
+}
+
+// ErrCannotSync is in the error of SyncDir when the file system has no such operation, as on some SMB and FUSE mounts.
+var ErrCannotSync = errors.New("this file system cannot sync a folder, so it is not safe for a data folder")
+
+// SyncDir makes the names of the files in a folder durable.
+func SyncDir(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	if err = f.Sync(); errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		err = fmt.Errorf("%w: %w", err, ErrCannotSync)
+	}
+	return errors.Join(err, f.Close())
+}
+
+// DropCached makes the next reads of a file come from the disk, where the kernel allows that.
+func DropCached(path string) {
+	if f, err := os.Open(path); err == nil {
+		dropCached(f)
+		_ = f.Close() // nothing was written
+	}
+}
+
+// A record is the content of a small file that is overwritten in place: the length of a value and its CRC-32C, 4 bytes
+// each, little endian, and the value. Bytes of an earlier, longer record may follow.
+const recordHead = 8
+
+func encodeRecord(value []byte) []byte {
+	record := binary.LittleEndian.AppendUint32(make([]byte, 0, recordHead+len(value)), uint32(len(value)))
+	return append(binary.LittleEndian.AppendUint32(record, crc32.Checksum(value, castagnoli)), value...)
+}
+
+// decodeRecord returns the value of a record, or nil if the record is damaged.
+func decodeRecord(record []byte) []byte {
+	if len(record) < recordHead {
+		return nil
+	}
+	size, value := uint64(binary.LittleEndian.Uint32(record)), record[recordHead:]
+	if size == 0 || size > uint64(len(value)) || crc32.Checksum(value[:size], castagnoli) != binary.LittleEndian.Uint32(record[4:]) {
+		return nil
+	}
+	return value[:size]
 }

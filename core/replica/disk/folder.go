@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/gofrs/flock"
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/metadb"
 
@@ -168,3 +169,20 @@ type readCloser struct {
 
 // Close implements io.Closer.
 func (r readCloser) Close() error { return errors.Join(r.ReadCloser.Close(), r.file.Close()) }
+
+// ErrLocked is returned when another process uses a data folder.
+var ErrLocked = errors.New("another process uses the folder")
+
+// Lock makes this process the only one that uses a data folder, until the lock is closed or the process ends. With flags
+// os.O_CREATE a new folder gets its lock file; with 0 a folder without one is os.ErrNotExist.
+func Lock(dir string, flags int) (*flock.Flock, error) {
+	lock := flock.New(filepath.Join(dir, "LOCK"), flock.SetFlag(os.O_RDWR|flags), flock.SetPermissions(0o600))
+	locked, err := lock.TryLock()
+	if err == nil && !locked {
+		err = ErrLocked
+	}
+	if err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+	return lock, nil
+}

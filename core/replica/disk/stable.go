@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/types"
@@ -151,3 +152,87 @@ func (s *Store) clearEmptied() error {
 
 // fileNumber is how keyFilled names a log file. 0 means none, and raft-wal counts files from 0.
 func fileNumber(info *types.SegmentInfo) uint64 { return info.ID + 1 }
+
+// Keys in the meta store. Earlier releases ignore them.
+var (
+	keyMemberList   = []byte("GroveMemberList")   // see MemberList
+	keyNewAddresses = []byte("GroveNewAddresses") // see MemberList
+)
+
+// MemberList returns the id of the member list that was in the configuration at the last start; 0 if none was noted. pending
+// is true while the log may still lack the addresses of that list.
+func (s *Store) MemberList() (list cluster.ID, pending bool, err error) {
+	id, err := s.number(keyMemberList)
+	if err != nil {
+		return 0, false, err
+	}
+	flag, err := s.number(keyNewAddresses)
+	return cluster.ID(id), flag != 0, err
+}
+
+// SetMemberList notes what MemberList returns. It writes pending first, so a crash cannot leave a new list that is not
+// pending.
+func (s *Store) SetMemberList(list cluster.ID, pending bool) error {
+	var flag uint64
+	if pending {
+		flag = 1
+	}
+	if err := s.setNumber(keyNewAddresses, flag); err != nil {
+		return err
+	}
+	return s.setNumber(keyMemberList, uint64(list))
+}
+
+// keyRetired is the key of Retired in the meta store. Earlier releases ignore it.
+var keyRetired = []byte("GroveRetired")
+
+// Retired lists the clusters that rescues have retired, oldest first. Each id has 8 bytes, big endian. The meta store and
+// the peer protocol use the same form.
+type Retired string
+
+// maxRetired is the number of ids that fit into a reply to another member.
+const maxRetired = cluster.MaxText / 8
+
+// Has reports whether a cluster is in the list.
+func (r Retired) Has(id cluster.ID) bool {
+	for entry := range slices.Chunk([]byte(r), 8) {
+		if id != 0 && len(entry) == 8 && binary.BigEndian.Uint64(entry) == uint64(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// With returns the list with one more cluster. A full list loses its oldest cluster.
+func (r Retired) With(id cluster.ID) Retired {
+	list := binary.BigEndian.AppendUint64([]byte(r), uint64(id))
+	return Retired(list[max(0, len(list)-8*maxRetired):])
+}
+
+// Retired returns the retired clusters that this node knows.
+func (s *Store) Retired() (Retired, error) {
+	list, err := s.Get(keyRetired)
+	return Retired(list), err
+}
+
+// SetRetired stores what Retired returns.
+func (s *Store) SetRetired(list Retired) error {
+	return errors.Join(s.Set(keyRetired, []byte(list)), s.Err())
+}
+
+// Retired returns the retired clusters that the node knows.
+func (f *Folder) Retired() (Retired, error) {
+	list, err := f.meta.GetStable(keyRetired)
+	return Retired(list), err
+}
+
+// noteRescue stores the fields of a backup that only a rescue sets.
+func (s *Store) noteRescue(backup Backup) (err error) {
+	if len(backup.Configured) > 1 {
+		err = s.SetMemberList(cluster.NewID(backup.Configured), false)
+	}
+	if backup.Retires != "" {
+		err = errors.Join(err, s.SetRetired(backup.Retires))
+	}
+	return err
+}
