@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/native/expression"
 	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -239,4 +240,15 @@ func (c *call) instead() (rejection *sdk.Rejection, early bool) {
 	t := targets{nodes: c.door.nodes, who: c.who, pending: c.pending}
 	rejection = t.firstObstacle(c.door.roles, c.op)
 	return rejection, t.early
+}
+
+// Unknown names the facts that a scan lacks about a past write. An expression accepts the write if it depends on one.
+type Unknown = expression.Unknown
+
+// Unknown tells the expressions what is unknown about the write.
+func (c *call) Unknown() Unknown {
+	if c.door.cfg.Unknown == nil {
+		return Unknown{}
+	}
+	return *c.door.cfg.Unknown
 }

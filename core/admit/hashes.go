@@ -2,7 +2,13 @@ package admit
 
 import (
 	"bytes"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
 	"fmt"
+	"iter"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -224,4 +230,333 @@ func (t searchedTree) Children(path string) []string {
 	names := t.source.Children(path)
 	t.hider.search([]byte(strings.Join(names, "\n")), t.hider.note)
 	return names
+}
+
+// mention is a place in a rule, or in data, that may have the hash of a password.
+type mention struct {
+	hash string // with the form ofIdentity it can also be the beginning of a hash, or a placeholder
+	name string // the word before it
+	form mentionForm
+}
+
+type mentionForm int
+
+const (
+	inText     mentionForm = iota // the end of a longer text in base64
+	alone                         // HASH
+	afterName                     // NAME:HASH
+	ofIdentity                    // digest:NAME:HASH
+)
+
+// hashSizes has the sizes in base64 of the hashes that auth.digest can choose.
+var hashSizes = []struct{ digits, padding int }{{22, 2}, {27, 1}, {38, 2}, {43, 1}, {unpaddedHash, 0}, {86, 2}}
+
+const (
+	shortestHash, longestHash = 22, 88
+	unpaddedHash              = 64
+	longestName               = 64 // of a longer name, only the end counts
+)
+
+var (
+	placeholderPattern = regexp.MustCompile(`^hidden-[0-9a-f]{1,16}-[0-9]{1,9}`)
+	joinedLiterals     = regexp.MustCompile(`['"]\s*\+\s*['"]`)
+
+	// unescape undoes what JSON, URLs and regular expressions do to an identity.
+	unescape = strings.NewReplacer(`\/`, "/", `\\+`, "+", `\+`, "+", `\u002b`, "+", `\u002B`, "+", `\u002f`, "/", `\u002F`, "/",
+		`\u003d`, "=", `\u003D`, "=", `\n`, "\n", "%2B", "+", "%2F", "/", "%3D", "=", "%3A", ":")
+)
+
+// seesIdentities reports whether the text of an identity can change the rule's verdict. A schema gets no identities, and
+// the finished validators only compare them with each other.
+func (r *Rule) seesIdentities() bool {
+	return r.Module != "" || strings.Contains(r.CEL, "caller") ||
+		slices.ContainsFunc(r.Checks, func(c Check) bool { return strings.Contains(c.CEL, "caller") })
+}
+
+// findMentions returns the mentions in the rule's expressions and settings, and in the code of its module.
+func (r *Rule) findMentions(code []byte) (all []mention) {
+	if !r.seesIdentities() {
+		return nil
+	}
+	texts := []string{r.CEL, string(r.settings())}
+	for _, check := range r.Checks {
+		texts = append(texts, check.CEL)
+	}
+	all = slices.AppendSeq(all, mentionsIn(joinedLiterals.ReplaceAll([]byte(strings.Join(texts, "\n")), nil)))
+	seen := make(map[mention]bool)
+	for _, text := range [][]byte{code, bytes.ReplaceAll(code, []byte{0}, nil)} { // AssemblyScript has texts in UTF-16
+		for m := range mentionsIn(text) {
+			m.form = max(m.form, alone) // compilers put nothing between two texts
+			if !seen[m] && (m.form == ofIdentity || isHash(m.hash)) {
+				all, seen[m] = append(all, m), true
+			}
+		}
+	}
+	return all
+}
+
+// mentionsIn yields the mentions in a text, in linear time.
+func mentionsIn(text []byte) iter.Seq[mention] {
+	if bytes.IndexByte(text, '\\') >= 0 || bytes.IndexByte(text, '%') >= 0 {
+		text = []byte(unescape.Replace(string(text)))
+	}
+	return func(yield func(mention) bool) {
+		for start, end := 0, 0; start < len(text); start = end + 1 {
+			for end = start; end < len(text) && isBase64(text[end]); {
+				end++
+			}
+			if end == start || end-start < shortestHash && (start == 0 || text[start-1] != ':') {
+				continue
+			}
+			for _, m := range mentionsAt(text, start, end) {
+				if !yield(m) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// mentionsAt returns the ways to read text[start:end], which has only digits of base64, as a hash.
+func mentionsAt(text []byte, start, end int) (all []mention) {
+	before, form := bytes.TrimRight(text[:start], "\"':= \t"), alone
+	name := lastWord(before)
+	if string(text[len(before):start]) == ":" {
+		form = afterName
+		if bytes.HasSuffix(before[:len(before)-len(name)], []byte("digest:")) {
+			form = ofIdentity
+		}
+	}
+	add := func(hash []byte, form mentionForm) { all = append(all, mention{string(hash), string(name), form}) }
+	if string(text[start:end]) == "hidden" {
+		placeholder := placeholderPattern.Find(text[start:min(len(text), start+longestHash)])
+		if placeholder != nil {
+			add(placeholder, ofIdentity)
+		}
+		return all
+	}
+	digits, padding := end-start, len(text[end:])-len(bytes.TrimLeft(text[end:], "="))
+	if digits+padding <= longestHash && (digits >= shortestHash || form == ofIdentity) {
+		add(text[start:end+padding], form)
+	}
+	for _, size := range hashSizes {
+		switch {
+		case digits < size.digits || padding < size.padding:
+		case size.padding == 0 && form >= afterName, digits == size.digits && padding > size.padding:
+			add(text[start:start+size.digits+size.padding], form)
+		case size.padding > 0 && digits > size.digits:
+			add(text[end-size.digits:end+size.padding], inText)
+		}
+	}
+	return all
+}
+
+// names yields the names to which the hash may belong. Without the scheme before it, a name has no clear beginning.
+func (m mention) names(yield func(string) bool) {
+	for i := range len(m.name) {
+		if !yield(m.name[i:]) || m.form != afterName {
+			return
+		}
+	}
+}
+
+// lastWord returns the end of a text that can be a name.
+func lastWord(text []byte) []byte {
+	text = text[max(len(text)-longestName, 0):]
+	return text[bytes.LastIndexAny(text, "\x00\t\n \"',:=/")+1:]
+}
+
+func isBase64(c byte) bool {
+	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '+' || c == '/'
+}
+
+// isHash reports whether a text has the form of a whole hash.
+func isHash(text string) bool {
+	digits := len(strings.TrimRight(text, "="))
+	_, err := base64.StdEncoding.Strict().DecodeString(text)
+	return err == nil && slices.Contains(hashSizes, struct{ digits, padding int }{digits, len(text) - digits})
+}
+
+// A rule may compare a hash that it does not get. The server then tries the rule's own hashes in place of the placeholder.
+// If one of them changes the verdict, the rule fails. The true hash has no part in that, so the failure tells nothing of it.
+
+const (
+	maxTrials   = 16 // of one call
+	maxStored   = 4  // stored placeholders that a call tries for one name
+	maxNameless = 4  // hashes without a name that a call tries
+)
+
+// hiddenHashError is the failure of a rule whose verdict depends on a hash that it does not get.
+type hiddenHashError struct{ user string }
+
+// Error names the cause and the remedy.
+func (e hiddenHashError) Error() string {
+	return fmt.Sprintf("it compares the hash of digest:%.64s, which this rule does not get: "+
+		"compare sasl:NAME, or let an administrator install it with the whole hash", shortLine(e.user))
+}
+
+// NotRun keeps on_error from accepting the write, because any client can claim the name.
+func (hiddenHashError) NotRun() bool { return true }
+
+// hiddenHash says that a loaded rule has a hash that it may not compare, or returns "".
+func (d *Door) hiddenHash(rule *active) string {
+	for _, m := range rule.mentions {
+		whole := isHash(m.hash) && (m.form == ofIdentity || m.form == afterName && len(m.hash) != unpaddedHash)
+		for name := range m.names {
+			if whole && !d.mayCompare(rule, name) {
+				return "it fails for some writes, because " + hiddenHashError{name}.Error()
+			}
+		}
+	}
+	return ""
+}
+
+// guesses collects the hashes that a rule may expect for the secrets of a write.
+type guesses struct {
+	byName   map[string][]string // it has a key for the last word of each secret's name
+	sizes    map[int]bool        // of the secrets' hashes
+	nameless []string
+}
+
+func newGuesses(secrets []*secret) guesses {
+	g := guesses{byName: make(map[string][]string), sizes: make(map[int]bool)}
+	for _, s := range secrets {
+		g.byName[string(lastWord([]byte(s.name)))], g.sizes[len(s.hash)] = nil, true
+	}
+	return g
+}
+
+func (g *guesses) add(m mention) {
+	if m.form == inText || m.form != ofIdentity && (!g.sizes[len(m.hash)] || !isHash(m.hash)) {
+		return
+	}
+	for name := range m.names {
+		list, wanted := g.byName[name]
+		room := len(list) <= maxTrials
+		if strings.HasPrefix(m.hash, "hidden-") { // a rule that lists its writers stores one for each session
+			room = len(list) < maxStored
+		}
+		if wanted && room && !slices.Contains(list, m.hash) {
+			g.byName[name] = append(list, m.hash)
+		}
+	}
+	if m.form == alone && len(g.nameless) < maxNameless && !slices.Contains(g.nameless, m.hash) {
+		g.nameless = append(g.nameless, m.hash)
+	}
+}
+
+// guess is a text that the rule may expect in place of the hash of a secret.
+type guess struct {
+	secret *secret
+	hash   string
+}
+
+// openGuesses returns the guesses that may be right, as far as the rule may know. It stops when it has too many to try.
+func (h *hashHider) openGuesses() (named, nameless []guess) {
+	for _, s := range h.secrets {
+		name := string(lastWord([]byte(s.name)))
+		hashes := h.guesses.byName[name]
+		if s.revealed || len(hashes)+len(h.guesses.nameless) == 0 || len(named) > maxTrials {
+			continue
+		}
+		may, own := h.door.mayCompare(h.rule, s.name), slices.Contains(h.who, s.id)
+		compared := func(hash string) bool { // then it was wrong
+			return may && (own || !slices.Contains(h.written.byName[name], hash) && !slices.Contains(h.written.nameless, hash))
+		}
+		for _, hash := range hashes {
+			switch missing := len(s.hash) - len(hash); {
+			case placeholderPattern.MatchString(hash): // the rule has stored it, and cannot tell whose it was
+				named = append(named, guess{s, hash})
+			case missing > 0, missing == 0 && !compared(hash):
+				named = append(named, guess{s, hash + strings.Repeat("A", missing)})
+			}
+		}
+		for _, hash := range h.guesses.nameless {
+			if !compared(hash) && len(hash) == len(s.hash) && len(nameless) < maxNameless {
+				nameless = append(nameless, guess{s, hash})
+			}
+		}
+	}
+	return named, nameless
+}
+
+// judge is [call.validateAll] for a write with hashes. If the validator reads a hash that it may compare, it runs again.
+func (h *hashHider) judge(ctx context.Context) error {
+	h.searchRule()
+	h.searchWrite()
+	start := h.progress()
+	for range maxTrials {
+		revealed := h.revealed
+		err := h.validateAll(ctx)
+		if errors.Is(err, errEarly) || ctx.Err() != nil {
+			return err
+		}
+		h.searchWrite() // the checks that warn may have added nodes
+		if h.revealed == revealed {
+			return cmp.Or(h.tryGuesses(ctx, start, h.accepts(ctx, err)), err)
+		}
+		h.rewind(start)
+	}
+	return refusal("the rule finds more hashes in each of %d runs: write fewer ACL entries at once", maxTrials)
+}
+
+// tryGuesses runs the validator with each guess alone, and with a guess for each name at once. It returns nil if the
+// verdict stays the same.
+func (h *hashHider) tryGuesses(ctx context.Context, start progress, accepted bool) error {
+	if h.write.Filling { // the verdict comes later
+		return nil
+	}
+	named, nameless := h.openGuesses()
+	if len(named) > maxTrials {
+		h.rewind(start)
+		return hiddenHashError{named[0].secret.name}
+	}
+	trials := slices.Collect(slices.Chunk(slices.Concat(named, nameless), 1))
+	if len(named) > 1 {
+		trials = append(trials, named)
+	}
+	end := h.progress()
+	for _, trial := range trials {
+		h.rewind(start)
+		for _, g := range trial {
+			g.secret.show(g.hash)
+		}
+		err := h.validateAll(ctx)
+		for _, g := range trial {
+			g.secret.show(g.secret.placeholder)
+		}
+		if errors.Is(err, errEarly) || ctx.Err() != nil {
+			return cmp.Or(ctx.Err(), err)
+		}
+		if h.accepts(ctx, err) != accepted {
+			h.rewind(start)
+			return hiddenHashError{trial[0].secret.name}
+		}
+	}
+	h.rewind(end)
+	return nil
+}
+
+// accepts reports whether a result of the validator lets the write pass.
+func (c *call) accepts(ctx context.Context, err error) bool {
+	return err == nil || failed(err) && c.passesOnError(ctx, err)
+}
+
+// progress is what a run of the validator changes in a call. It lacks the nodes read, because those of all runs count.
+type progress struct {
+	guards          *guardSet
+	err             error
+	onlyWarns       bool
+	first, failedOp int
+	remarks         []remark
+	fills           []filling
+}
+
+func (c *call) progress() progress {
+	return progress{c.view.guards, c.view.err, c.onlyWarns, c.first, c.failedOp, c.remarks, c.fills}
+}
+
+func (c *call) rewind(to progress) {
+	c.view.guards, c.view.err, c.onlyWarns = to.guards, to.err, to.onlyWarns
+	c.first, c.failedOp, c.remarks, c.fills = to.first, to.failedOp, to.remarks, to.fills
 }

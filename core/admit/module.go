@@ -4,8 +4,13 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"time"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -91,4 +96,121 @@ func moduleGuards(nodes Nodes, path string) []txn.Guard {
 		guards = append(guards, txn.Guard{Kind: txn.GuardNode, Path: chunk, Zxid: nodes.Get(chunk).Stat.Mzxid})
 	}
 	return guards
+}
+
+// importer is the validator of a module.
+type importer interface {
+	// Imports reports whether the module imports a function of the server; see sdk/abi.
+	Imports(name string) bool
+}
+
+// laterImports are the functions that release 0.3.0 does not offer.
+var laterImports = []string{"warn", "fill", "params", "get_after", "children_after"}
+
+// checkImports refuses a module that a member at this level may not load, and one whose calls do not fit its rule.
+func checkImports(rule *Rule, v sdk.Validator, level feature.Level) error {
+	module, ok := v.(importer)
+	if !ok {
+		return nil
+	}
+	switch later := slices.IndexFunc(laterImports, module.Imports); {
+	case later >= 0 && !level.Has(feature.RuleRemarks):
+		return fmt.Errorf("%s %d, because its module calls %s, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
+			NeedsLevel, feature.RuleRemarks, laterImports[later], level)
+	case rule.Defaults && !module.Imports("fill"):
+		return errors.New("defaults: the module never calls fill")
+	case !rule.Defaults && module.Imports("fill"):
+		return errors.New("the module calls fill, which needs a rule with defaults: add --defaults")
+	case rule.Params != "" && !module.Imports("params"):
+		return errors.New("params: the module never calls params (in Go: guest.Params)")
+	}
+	return nil
+}
+
+// checkSettings refuses a rule without settings if its module needs them, as a script engine does. Loading does not check
+// that, so a stored rule keeps its verdicts.
+func checkSettings(rule *Rule, v sdk.Validator) error {
+	if module, ok := v.(interface{ NeedsSettings() bool }); ok && module.NeedsSettings() && len(rule.settings()) == 0 {
+		return errors.New("the module needs settings, such as a script: name their file with --settings, or with the key settings")
+	}
+	return nil
+}
+
+// laterKeys are the keys of a rule that release 0.3.0 does not know.
+var laterKeys = []string{"checks", "params", "defaults", "ratchet", "strict"}
+
+// checkLaterKeys refuses such a key even if it is false or empty. A member of that release would refuse every write under
+// the rule.
+func checkLaterKeys(rule []byte, level feature.Level) error {
+	if level.Has(feature.RuleChecks) {
+		return nil
+	}
+	var all map[string]json.RawMessage
+	_ = json.Unmarshal(rule, &all) // checkRuleText has read it
+	for _, key := range laterKeys {
+		if all[key] != nil {
+			return fmt.Errorf("%s %d for the key %s, and the cluster has level %d: remove the key", NeedsLevel, feature.RuleChecks, key, level)
+		}
+	}
+	return nil
+}
+
+// orphanAge is how long a module that no rule names may lie untouched: whoever stages one installs its rule after that.
+const orphanAge = time.Hour
+
+// Orphans lists the nodes of modules that no rule names, now or to go back to, and that nobody has touched for an hour at
+// the time given in milliseconds since the Unix epoch: whole ones and those that were never finished. Children stand before
+// their parents, and the order is always the same. A node below /grove/modules whose name is no digest is no module, and
+// is left alone. As long as there is a rule that cannot be read there are none, for it may name any.
+//
+// It is a pure function of what nodes gives. Whoever removes them has to make sure that the rules are still the same then.
+func Orphans(nodes Nodes, now int64) []string {
+	needed, ok := neededModules(nodes)
+	if !ok {
+		return nil
+	}
+	var list []string
+	modules, _ := nodes.Children(ModuleRoot)
+	for _, name := range modules {
+		if needed[name] || !isDigest(name[strings.Index(name, SpaceMark)+1:]) {
+			continue
+		}
+		if paths, touched := walk(nodes, sdk.JoinPath(ModuleRoot, name)); now-touched >= orphanAge.Milliseconds() {
+			list = append(list, paths...)
+		}
+	}
+	return list
+}
+
+// neededModules are the names of the modules that rules need, unless one of them cannot be read.
+func neededModules(nodes Nodes) (needed map[string]bool, ok bool) {
+	needed = make(map[string]bool)
+	names, _ := nodes.Children(RulesRoot)
+	for _, name := range names {
+		var rule struct{ Module, Previous string }
+		if json.Unmarshal(nodes.Get(sdk.JoinPath(RulesRoot, name)).Data, &rule) != nil {
+			return nil, false
+		}
+		needed[rule.Module], needed[rule.Previous] = true, true
+		space := name[:strings.Index(name, SpaceMark)+1] // with its mark
+		needed[space+rule.Module], needed[space+rule.Previous] = true, true
+	}
+	return needed, true
+}
+
+// walk lists a node after all below it, and tells when one of them was last made or set.
+func walk(nodes Nodes, root string) (paths []string, touched int64) {
+	stack := []string{root}
+	for len(stack) > 0 {
+		path := stack[len(stack)-1]
+		stack = stack[:len(stack)-1]
+		paths = append(paths, path)
+		touched = max(touched, nodes.Get(path).Stat.Mtime)
+		names, _ := nodes.Children(path)
+		for _, name := range names {
+			stack = append(stack, sdk.JoinPath(path, name))
+		}
+	}
+	slices.Reverse(paths) // every node was met before its children
+	return paths, touched
 }

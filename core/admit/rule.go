@@ -8,9 +8,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
+	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/native"
+	"github.com/grove-coordination/grove/core/internal/native/document"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -280,4 +285,212 @@ func (r *Rule) settings() []byte {
 func (r *Rule) key() string {
 	return fmt.Sprint(r.Ratchet, r.Strict, r.Defaults, r.Edition) + fmt.Sprintf("%q %s %d %d %q %q %q %q %q %#v %q %s",
 		r.Name, r.modulePath(), r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.formatKey(), r.Checks, r.Params, r.settings())
+}
+
+// ErrTwice is the error of [CheckJSON] for an object that has a key two times. Programs differ in which of the two counts.
+var ErrTwice = errors.New("the object has this key twice")
+
+// CheckJSON returns an error that names the line if text is not one JSON value, or if one of its objects has a key twice.
+func CheckJSON(text []byte) error {
+	var value json.RawMessage
+	if err := json.Unmarshal(text, &value); err != nil {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+			return fmt.Errorf("line %d: %w", lineAt(text, syntax.Offset), err)
+		}
+		return err
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	if err := noneTwice(decoder); err != nil {
+		return fmt.Errorf("line %d: %w", lineAt(text, decoder.InputOffset()), err)
+	}
+	return nil
+}
+
+func lineAt(text []byte, offset int64) int {
+	return 1 + bytes.Count(text[:min(int(offset), len(text))], []byte("\n"))
+}
+
+// noneTwice reads a value of valid JSON, to the end of the object or list if it is one.
+func noneTwice(decoder *json.Decoder) error {
+	token, err := decoder.Token()
+	if err != nil {
+		return err
+	}
+	opening, nested := token.(json.Delim)
+	if !nested {
+		return nil
+	}
+	seen := map[string]bool{}
+	for decoder.More() {
+		if opening == '{' {
+			token, err := decoder.Token()
+			if err != nil {
+				return err
+			}
+			key, _ := token.(string)
+			if seen[key] {
+				return fmt.Errorf("%q: %w", key, ErrTwice)
+			}
+			seen[key] = true
+		}
+		if err := noneTwice(decoder); err != nil {
+			return err
+		}
+	}
+	_, err = decoder.Token()
+	return err
+}
+
+// ruleKeys are the keys of a rule, in the letters in which they are written.
+var ruleKeys = func() (keys []string) {
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[Rule]()) {
+		if key, _, _ := strings.Cut(field.Tag.Get("json"), ","); key != "" && key != "-" {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}()
+
+// checkRuleText refuses what [ParseRule] reads although its author may have meant another thing: a key that is there twice
+// or in capital letters, and text behind the rule. It is for new rules: those in force stay in force.
+func checkRuleText(data []byte) error {
+	if err := CheckJSON(data); err != nil {
+		return err
+	}
+	var all map[string]json.RawMessage
+	if err := json.Unmarshal(data, &all); err != nil {
+		return errors.New("a rule must be an object")
+	}
+	for key := range all {
+		if !slices.Contains(ruleKeys, key) {
+			return fmt.Errorf("a rule has no key %.40q", key)
+		}
+	}
+	return nil
+}
+
+// withoutGoTypes rewords the error for a key of a rule whose value has the wrong type. It returns other errors as they are.
+func withoutGoTypes(err error) error {
+	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	if !ok {
+		return err
+	}
+	wanted := map[reflect.Kind]string{
+		reflect.String: "a string", reflect.Slice: "a list", reflect.Struct: "an object", reflect.Bool: "true or false",
+		reflect.Uint64: "a whole number from 0",
+	}[wrong.Type.Kind()]
+	text := fmt.Sprintf("expected %s, and found %s", cmp.Or(wanted, "a whole number"), strings.Replace(wrong.Value, "array", "list", 1))
+	if wrong.Field != "" {
+		text = wrong.Field + ": " + text
+	}
+	return errors.New(text)
+}
+
+// anyNumber stands for the number of a sequential node. No path has this character, so only a wildcard matches it.
+const anyNumber = "\x01"
+
+// exclusions holds the patterns of the key exclude.
+type exclusions []sdk.Glob
+
+func parseExclusions(patterns []string) (exclusions, error) {
+	if len(patterns) > maxPatterns {
+		return nil, fmt.Errorf("exclude: a rule can exclude at most %d patterns", maxPatterns)
+	}
+	var e exclusions
+	for _, text := range patterns {
+		glob, err := sdk.ParseGlob(text)
+		if err != nil {
+			return nil, fmt.Errorf("exclude: %w", err)
+		}
+		e = append(e, glob)
+	}
+	return e, nil
+}
+
+// hasTarget reports whether the node of an operation is excluded. A sequential node has no number yet, so a pattern must
+// match every number.
+func (e exclusions) hasTarget(op *sdk.Op) bool {
+	if len(e) == 0 {
+		return false
+	}
+	path := op.Path
+	if op.Mode.Sequential() {
+		path += anyNumber
+	}
+	return slices.ContainsFunc(e, func(glob sdk.Glob) bool { return glob.Match(path) })
+}
+
+// excludesSubtree reports whether one pattern excludes a node and all nodes below it. The rule need not come from ParseRule.
+func (r *Rule) excludesSubtree(path string) bool {
+	e := r.excluded
+	if e == nil {
+		e, _ = parseExclusions(r.Exclude) // invalid patterns exclude nothing
+	}
+	return slices.ContainsFunc(e, func(glob sdk.Glob) bool { return strings.HasSuffix(glob.String(), "/**") && glob.Match(path) })
+}
+
+// checkExcludeLevel refuses the key exclude, whatever its value is, while members that do not know the key can run.
+func checkExcludeLevel(rule []byte, level feature.Level) error {
+	var all map[string]json.RawMessage
+	_ = json.Unmarshal(rule, &all) // checkRuleText has read it
+	if all["exclude"] == nil || level.Has(feature.RuleExclusions) {
+		return nil
+	}
+	return fmt.Errorf("%s %d for the key exclude, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
+		NeedsLevel, feature.RuleExclusions, level)
+}
+
+// MaxDescriptors limits the bytes of the descriptor set in a rule.
+const MaxDescriptors = document.MaxDescriptors
+
+func (r *Rule) format() document.Format {
+	return document.Format{Name: r.Format, Descriptors: r.Descriptors, MessageType: r.MessageType}
+}
+
+// checkFormat refuses the mistakes in the format of a rule that show without its descriptors' content.
+func (r *Rule) checkFormat() error {
+	if err := r.format().Check(); err != nil {
+		return err
+	}
+	if r.Defaults && !r.format().IsJSONOrYAML() {
+		return fmt.Errorf("defaults: they need the format json or yaml, because Grove cannot write %s back as the client wrote it", r.Format)
+	}
+	return nil
+}
+
+// formatKey returns the part of [Rule.key] for the format. The paths decide which other nodes have that format.
+func (r *Rule) formatKey() string {
+	if r.format().IsJSONOrYAML() {
+		return r.Format
+	}
+	return fmt.Sprintf("%s %q %q %q %s", r.Format, r.Paths, r.Exclude, r.MessageType, r.Descriptors)
+}
+
+// checkFormatLevel refuses a format or its keys, even empty keys, while members that cannot read them can run.
+func (r *Rule) checkFormatLevel(text []byte, level feature.Level) error {
+	since, err := r.format().Level()
+	if err != nil {
+		return err
+	}
+	needed, cause := feature.Feature(since), "the format "+r.Format
+	var keys map[string]json.RawMessage
+	_ = json.Unmarshal(text, &keys) // checkRuleText has read it
+	if needed < feature.RuleFormats && (keys["descriptors"] != nil || keys["message_type"] != nil) {
+		needed, cause = feature.RuleFormats, "the keys descriptors and message_type"
+	}
+	if max(level, feature.First).Has(needed) {
+		return nil
+	}
+	return fmt.Errorf("%s %d for %s, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
+		NeedsLevel, needed, cause, level)
+}
+
+// checkSchemaLevel refuses the schemas that a member of release 0.5.0 cannot compile.
+func (r *Rule) checkSchemaLevel(level feature.Level) error {
+	if level.Has(feature.MeteredSchemas) || native.CheckNew(r.native()) != nil || !native.HasMeteredSchema(r.native()) {
+		return nil
+	}
+	return fmt.Errorf("%s %d for the references or the patterns of its schema, and the cluster has level %d: "+
+		"once all members are upgraded, run 'grove member upgrade'", NeedsLevel, feature.MeteredSchemas, level)
 }

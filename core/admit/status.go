@@ -2,8 +2,12 @@ package admit
 
 import (
 	"cmp"
+	"context"
+	"fmt"
+	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/histogram"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -131,5 +135,145 @@ func (r *active) tellModule(status *RuleStatus) {
 	status.Weak, status.WantStrict = r.weakness()
 	if v, ok := r.validator.(sized); ok {
 		status.Instances, status.Memory = v.Instances()
+	}
+}
+
+// counters of one rule on this node.
+type counters struct {
+	calls, audited, warned, failed, bypassed atomic.Int64
+	badArguments, noAuth                     atomic.Int64 // denied with these codes
+
+	nanos, slowest atomic.Int64 // of calls of the module, together and of the slowest
+	fuel, thirst   atomic.Int64 // likewise
+	times, fuels   histogram.Counts
+
+	last atomic.Pointer[Record]
+}
+
+// metered is a validator that tells what a call has used.
+type metered interface {
+	Measure(ctx context.Context, write sdk.Write) (fuel uint64, err error)
+}
+
+// measure asks the validator and counts what that takes.
+func (c *counters) measure(ctx context.Context, v sdk.Validator, write sdk.Write) error {
+	began := time.Now()
+	defer func() { c.took(time.Since(began)) }()
+	m, ok := v.(metered)
+	if !ok {
+		return v.Validate(ctx, write)
+	}
+	fuel, err := m.Measure(ctx, write)
+	c.burned(int64(fuel))
+	return err
+}
+
+func (c *counters) took(d time.Duration) {
+	c.nanos.Add(int64(d))
+	raise(&c.slowest, int64(d))
+	c.times.Add(classes, int64(d))
+}
+
+func (c *counters) burned(fuel int64) {
+	c.fuel.Add(fuel)
+	raise(&c.thirst, fuel)
+	c.fuels.Add(classes, fuel)
+}
+
+// denied counts a refusal.
+func (c *counters) denied(code sdk.Code) {
+	if code == sdk.CodeNoAuth {
+		c.noAuth.Add(1)
+		return
+	}
+	c.badArguments.Add(1)
+}
+
+// raise makes a maximum at least so large.
+func raise(most *atomic.Int64, value int64) {
+	for old := most.Load(); value > old && !most.CompareAndSwap(old, value); old = most.Load() {
+	}
+}
+
+// add takes over what another has counted.
+func (c *counters) add(o *counters) {
+	for into, from := range map[*atomic.Int64]*atomic.Int64{
+		&c.calls: &o.calls, &c.audited: &o.audited, &c.warned: &o.warned, &c.failed: &o.failed, &c.bypassed: &o.bypassed,
+		&c.badArguments: &o.badArguments, &c.noAuth: &o.noAuth, &c.nanos: &o.nanos, &c.fuel: &o.fuel,
+	} {
+		into.Add(from.Load())
+	}
+	raise(&c.slowest, o.slowest.Load())
+	raise(&c.thirst, o.thirst.Load())
+	c.times.Merge(&o.times)
+	c.fuels.Merge(&o.fuels)
+	c.last.Store(o.last.Load())
+}
+
+// classes has ten classes. The first ends at a microsecond in nanoseconds, or at as much fuel. Each further one but the last
+// goes four times as far.
+var classes = histogram.Scale{First: 1000, Shift: 2, Bounds: 9}
+
+// Histogram says how many values there were of which size.
+type Histogram struct {
+	Bounds []int64 `json:"bounds"` // the largest value of each class; the last class has none
+	Counts []int64 `json:"counts"` // of each class, one more than bounds
+}
+
+func histogramOf(c *histogram.Counts) Histogram {
+	bounds, counts := c.Read(classes)
+	return Histogram{Bounds: bounds, Counts: counts}
+}
+
+const (
+	troubleTime = time.Hour // for which the status of a rule reports a failure, or a write that came near a limit
+	nearPercent = 75        // of a limit, from which on a write is near it
+)
+
+// trouble remembers the last failure of a rule, and the last write that came near one of its limits.
+type trouble struct {
+	failed atomic.Int64           // when, in milliseconds since the Unix epoch
+	fault  atomic.Pointer[Record] // of the last failure in which the module ran
+	near   atomic.Pointer[limitUse]
+}
+
+// limitUse is how much of a limit one write has used.
+type limitUse struct {
+	when        time.Time
+	unit        string
+	used, limit uint64
+}
+
+// Used notes that the write has used so much of a limit. Validators find it in the listener of the write.
+func (c *call) Used(unit string, used, limit uint64) {
+	if meter := c.door.cfg.Used; meter != nil {
+		meter.NoteUse(unit, used, limit)
+	}
+	if limit > 0 && used >= limit-limit/100*(100-nearPercent) {
+		c.rule.trouble.near.Store(&limitUse{time.Now(), unit, min(used, limit), limit})
+	}
+}
+
+// noteReads notes the reads of all rules so far, if this one has added to them.
+func (c *call) noteReads() {
+	if guards := c.view.guards; guards.reads > c.readsBefore {
+		c.Used("bytes of paths to read", uint64(guards.bytes), maxPaths)
+		c.Used("reads of nodes", uint64(guards.reads), maxReads)
+	}
+}
+
+// noteFailure notes a failure. Its record is nil if the module has not run.
+func (t *trouble) noteFailure(fault *Record) {
+	t.failed.Store(time.Now().UnixMilli())
+	if fault != nil {
+		t.fault.Store(fault)
+	}
+}
+
+// tell adds the recent trouble to a status.
+func (t *trouble) tell(status *RuleStatus, now time.Time) {
+	status.Failing = now.Sub(time.UnixMilli(t.failed.Load())) < troubleTime
+	if u := t.near.Load(); u != nil && now.Sub(u.when) < troubleTime {
+		status.NearLimit = fmt.Sprintf("a write took %d of %d %s", u.used, u.limit, u.unit)
 	}
 }

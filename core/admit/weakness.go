@@ -6,6 +6,8 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/native"
+	"github.com/grove-coordination/grove/core/internal/native/document"
+	"github.com/grove-coordination/grove/core/internal/native/mismatch"
 	"github.com/grove-coordination/grove/core/internal/native/weakness"
 )
 
@@ -58,4 +60,35 @@ func (r *Rule) firstWeakness() func() (text string, strict bool) {
 		}
 		return fmt.Sprintf("%s (and %d more)", all[0], len(all)-1), strict
 	})
+}
+
+// Mismatches returns one line for each name or type in the rule that data of its format never has. Unlike
+// [Rule.Weaknesses], they must make no command fail.
+func (r *Rule) Mismatches() []string {
+	if native.CheckNew(r.native()) != nil {
+		return nil
+	}
+	return mismatch.Find(r.format(), r.Schema, r.expressions())
+}
+
+// FormatWarning returns a warning if the rule parses data and names no format, or names JSON and accepts YAML.
+// Otherwise it returns "". Only for a missing format does it call sample, which returns some stored values.
+func (r *Rule) FormatWarning(sample func() [][]byte) string {
+	if r.Format == "json" && r.Schema == nil {
+		if u := r.usage(); u.ParsedElse && !u.ParsedNew {
+			return "the rule accepts data that is not JSON, because after.data(), before.data() and params also read YAML: " +
+				"add a schema, or a check that reads new, such as `new.weight >= 0`"
+		}
+	}
+	if r.Format != "" || r.Schema == nil && !r.usage().Parsed {
+		return ""
+	}
+	const warning = `the rule names no format, so it also accepts YAML, in which a line such as "404: Not Found" is an object. `
+	values := sample()
+	format, count := document.Guess(values)
+	if format == "" {
+		return warning + "Name the format that your programs read, such as --format json ('format: json' in a rule file)"
+	}
+	return warning + fmt.Sprintf("%d of %d sampled values look like %s: add --format %[3]s ('format: %[3]s' in a rule file)",
+		count, len(values), format)
 }

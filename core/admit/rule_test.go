@@ -1,0 +1,118 @@
+package admit
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// A rule for one folder of each team does not limit the deletes in their other folders.
+func TestARuleReachesOnlyThePathsOfItsPattern(t *testing.T) {
+	for _, test := range []struct {
+		pattern, path string
+		want          bool
+	}{
+		{"/teams/*/config/*", "/", true},
+		{"/teams/*/config/*", "/teams/a", true},
+		{"/teams/*/config/*", "/teams/a/config/b", true},
+		{"/teams/*/config/*", "/teams/a/jobs", false},
+		{"/teams/*/config/*", "/team", false},
+		{"/teams/**/config", "/teams/a/jobs", true},
+		{"/teams/a*/config", "/teams/ab/config", true},
+	} {
+		r := &active{Rule: &Rule{Paths: []string{test.pattern}}}
+		if got := r.reaches(test.path); got != test.want {
+			t.Errorf("%+v: got %v", test, got)
+		}
+	}
+}
+
+func TestNewFormatsNeedLevel6(t *testing.T) {
+	for keys, isNew := range map[string]bool{
+		`"format": "yaml"`: false, `"before": {"format": "toml"}`: false,
+		`"format": "toml"`: true, `"format": "yaml-documents"`: true, `"descriptors": null`: true, `"message_type": ""`: true,
+	} {
+		text := []byte(`{"paths": ["/a"], "cel": "true", ` + keys + "}")
+		r, err := ParseRule("r", text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		at5, at6 := r.checkFormatLevel(text, 5), r.checkFormatLevel(text, 6)
+		if at6 != nil || isNew != (at5 != nil) || isNew && !strings.HasPrefix(at5.Error(), NeedsLevel+" 6") {
+			t.Errorf("%s: %v at level 5, and %v at level 6", keys, at5, at6)
+		}
+	}
+}
+
+func TestAMeteredSchemaNeedsLevel6(t *testing.T) {
+	for keys, metered := range map[string]bool{
+		`"schema": {"items": {"$ref": "#"}, "pattern": "^a"}`:                                    false,
+		`"schema": {"items": {"$ref": "#"}, "contains": {"$ref": "#"}}`:                          true,
+		`"builtin": "json-schema", "settings": {"pattern": "(?!a)"}`:                             true,
+		`"builtin": "json-schema", "settings": [{"path": "/a", "schema": {"pattern": "(?!a)"}}]`: true,
+		`"cel": "new > 1"`: false,
+	} {
+		r, err := ParseRule("a", []byte(`{"paths": ["/a"], `+keys+`}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		before, after := r.checkSchemaLevel(5), r.checkSchemaLevel(6)
+		if (before != nil) != metered || after != nil {
+			t.Errorf("%s: %v at level 5, %v at level 6", keys, before, after)
+		}
+	}
+}
+
+func TestAStoredRuleWithAZoneOfTheMachineIsWeak(t *testing.T) {
+	for _, keys := range []string{
+		`"cel": "timestamp(newText).getHours('ZONE') < 9"`,
+		`"checks": [{"cel": "timestamp(newText).getHours('ZONE') < 9"}]`,
+		`"strict": true, "schema": {"items": {"x-kubernetes-validations": [{"rule": "timestamp(self).getHours('ZONE') < 9"}]}}`,
+	} {
+		for zone, weak := range map[string]bool{"Local": true, "posix/Europe/Berlin": true, "Europe/Berlin": false, "+01:00": false} {
+			r, err := ParseRule("a", []byte(`{"paths": ["/a"], `+strings.ReplaceAll(keys, "ZONE", zone)+`}`))
+			if err != nil {
+				t.Fatal(err)
+			}
+			text, strict := r.firstWeakness()()
+			if strings.Contains(text, zone+`" is no time zone`) != weak || strict {
+				t.Errorf("%s with %s: %q, %v", keys, zone, text, strict)
+			}
+		}
+	}
+}
+
+// FuzzParseRule looks for contents of rule nodes that are not read as they are written again, or that cannot be matched
+// with paths; what is no rule must be salvaged or left alone, and either must end.
+func FuzzParseRule(f *testing.F) {
+	digest := strings.Repeat("ab", 32)
+	f.Add(fmt.Appendf(nil, `{"module":%q,"paths":["/config/**","/a/*-x"],"kinds":["set"],"mode":"audit","reads":"tree","settings":{"a":1}}`, digest), "/config/a")
+	f.Add(fmt.Appendf(nil, `{"module":%q,"paths":["/"],"on_error":"allow","super":"bypass","order":-1,"fuel":7,"settings":"text"}`, digest), "/")
+	f.Add([]byte(`{"paths":["/a/**/b/**/c"],"from":"the future"}`), "/a/b/c")
+	f.Fuzz(func(t *testing.T, data []byte, path string) {
+		op := &sdk.Op{Kind: sdk.OpSetData, Path: path}
+		rule, err := ParseRule("r", data)
+		if err != nil {
+			if rule = salvage("r", data); rule != nil {
+				rule.touches(op)
+			}
+			return
+		}
+		rule.touches(op)
+		written, err := json.Marshal(rule)
+		if err != nil {
+			t.Fatal(err)
+		}
+		again, err := ParseRule("r", written)
+		if err != nil {
+			t.Fatalf("%s is no rule: %v", written, err)
+		}
+		if !reflect.DeepEqual(again.globs, rule.globs) || again.key() != rule.key() || again.touches(op) != rule.touches(op) {
+			t.Fatalf("%s read again is another rule", written)
+		}
+	})
+}
