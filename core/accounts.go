@@ -3,7 +3,11 @@ package core
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +18,8 @@ import (
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
+	"github.com/grove-coordination/grove/core/internal/poll"
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/txn"
@@ -264,5 +270,318 @@ func (e *accountEditor) expire(now time.Time) {
 	}
 	if term != 0 && store.Get(e.store, due) {
 		_ = e.proposer.TryInTerm(term, txn.Txn{Kind: txn.Access, Access: (&accounts.Change{Expire: true}).Encode()}) // or at the next tick
+	}
+}
+
+const (
+	changeRate  = 10  // changes of the accounts a second that one user may make at a member, unless it is an administrator
+	changeBurst = 100 // and at once after a pause
+
+	changeWait = 10 * time.Second // for its turn at most
+)
+
+// changePace slows down a user who changes roles or tokens in a loop. Each change makes every member look through its
+// accounts or its connections, while other teams' writes wait.
+type changePace struct {
+	mu   sync.Mutex           // guards next
+	next map[string]time.Time // by account: when its next change is due, if that is not long past
+}
+
+var errTooManyChanges = errors.New("try again later")
+
+// wait returns when an account may make a change. It fails at once if that is far away, or with the error of ctx.
+func (p *changePace) wait(ctx context.Context, account string) error {
+	const interval = time.Second / changeRate
+	now := time.Now()
+	rested := now.Add(-changeBurst * interval)
+	p.mu.Lock()
+	maps.DeleteFunc(p.next, func(_ string, due time.Time) bool { return due.Before(rested) })
+	due, known := p.next[account]
+	if !known {
+		due = rested
+	}
+	if due.Sub(now) > changeWait {
+		p.mu.Unlock()
+		return errTooManyChanges
+	}
+	if p.next == nil {
+		p.next = make(map[string]time.Time)
+	}
+	p.next[account] = due.Add(interval)
+	p.mu.Unlock()
+	select {
+	case <-time.After(due.Add(interval).Sub(now)):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+const (
+	dependentsTime  = 2 * time.Second // the longest delay of a removal by members or a NATS server that do not answer
+	namedDependents = 20              // tokens or consumers in one warning
+)
+
+// describeDependents returns the warning for a removal, or "". It must run before the removal, after which the members
+// forget the tokens and the consumers.
+func describeDependents(ctx context.Context, n *Node, d accounts.Dependents) string {
+	if len(d.Tokens)+len(d.Streams) == 0 {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, dependentsTime)
+	defer cancel()
+	var tokens, consumers []string
+	var asking sync.WaitGroup
+	if len(d.Tokens) > 0 {
+		asking.Go(func() { tokens = describeUsedTokens(ctx, n, d) })
+	}
+	if len(d.Streams) > 0 {
+		consumers = describeConsumers(ctx, &n.cfg, d.Streams)
+	}
+	asking.Wait()
+	return strings.Join(append(tokens, consumers...), "; ")
+}
+
+func describeUsedTokens(ctx context.Context, n *Node, d accounts.Dependents) (sentences []string) {
+	credentials := d.Credentials()
+	used, silent := askForUsedTokens(ctx, n, credentials)
+	var inUse, others []string
+	for _, credential := range credentials {
+		k := d.Tokens[credential]
+		name := k.ID + " of " + k.Account
+		if k.Comment != "" {
+			name += fmt.Sprintf(" (%q)", k.Comment)
+		}
+		if used[credential] {
+			inUse = append(inUse, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	if len(inUse) > 0 {
+		sentences = append(sentences, "revoked tokens that were in use: "+joinFirst(inUse))
+	}
+	if len(silent) > 0 && len(others) > 0 {
+		sentences = append(sentences,
+			fmt.Sprintf("revoked tokens that may have been in use at %s, which did not answer: %s", joinFirst(silent), joinFirst(others)))
+	}
+	return sentences
+}
+
+// askForUsedTokens returns the credentials from a list that are in use at any member, and the members that did not answer.
+func askForUsedTokens(ctx context.Context, n *Node, credentials []string) (used map[string]bool, silent []string) {
+	body, _ := json.Marshal(credentials) // texts cannot fail
+	members := n.store.OtherMembers(n.cfg.ID)
+	answers, answered := make([][]string, len(members)), make([]bool, len(members))
+	var asking sync.WaitGroup
+	for i, member := range members {
+		asking.Go(func() {
+			text, err := question.Ask(ctx, n.log, member, question.UsedTokens, body)
+			answered[i] = err == nil && json.Unmarshal(text, &answers[i]) == nil
+		})
+	}
+	asking.Wait()
+	for i, member := range members {
+		if !answered[i] {
+			silent = append(silent, member)
+		}
+	}
+	used = map[string]bool{}
+	for _, credential := range append(slices.Concat(answers...), n.chores.tokens.usedAmong(credentials)...) {
+		used[credential] = true
+	}
+	return used, silent
+}
+
+func describeConsumers(ctx context.Context, cfg *Config, streams []int64) (sentences []string) {
+	var names []string
+	var complete bool
+	if cfg.Consumers != nil { // otherwise another member may still run NATS
+		names, complete = cfg.Consumers(ctx, streams)
+	}
+	if len(names) > 0 {
+		sentences = append(sentences, "deleted NATS consumers and their offsets: "+joinFirst(names))
+	}
+	if !complete {
+		ids := make([]string, len(streams))
+		for i, id := range streams {
+			ids[i] = fmt.Sprint(id)
+		}
+		sentences = append(sentences, "deleted NATS streams whose consumers this member could not list: "+joinFirst(ids))
+	}
+	return sentences
+}
+
+// joinFirst lists the first names, and counts the rest.
+func joinFirst(names []string) string {
+	if len(names) <= namedDependents {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:namedDependents], ", "), len(names)-namedDependents)
+}
+
+// FirstAdmin is the account that a cluster gets first; see Config.FirstAdmin.
+type FirstAdmin struct {
+	Name string `json:"name"`
+	access.Password
+}
+
+// firstLevelTimeout limits the wait until a new cluster has the feature level of its founders.
+const firstLevelTimeout = 5 * time.Second
+
+// firstAdminAdder implements Config.FirstAdmin. It acts before a server opens a session, and before it checks a password of
+// that name. All members may do so at once, because Apply accepts only the first account.
+type firstAdminAdder struct {
+	admin   *FirstAdmin
+	store   *store.Store
+	log     *lateLog
+	control *control.Controller
+	logger  *slog.Logger
+
+	turn  chan struct{} // has capacity one, and holds a token while a goroutine adds the account
+	waits sync.Once     // for the line about the feature level
+}
+
+// ensure returns nil if the cluster has had an account, or cannot have one yet. A nil firstAdminAdder does nothing.
+func (f *firstAdminAdder) ensure(ctx context.Context) error {
+	if f == nil || !f.isDue() {
+		return nil
+	}
+	select {
+	case f.turn <- struct{}{}:
+		defer func() { <-f.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	f.log.CatchUp(true)
+	hasLevel := func() bool { return f.store.Level().Has(feature.Accounts) }
+	switch {
+	case !f.isDue():
+		return nil
+	case hasLevel():
+	case !feature.Level(f.log.FoundingLevel()).Has(feature.Accounts):
+		f.waits.Do(func() {
+			f.logger.Info("auth.first_admin waits for 'grove member upgrade'", "level", int(feature.Accounts))
+		})
+		return nil
+	case !poll.Until(ctx, firstLevelTimeout, hasLevel):
+		return fmt.Errorf("%w: the new cluster has no feature level yet", sdk.ErrNotServing)
+	}
+	return f.add(ctx)
+}
+
+// ensureFor calls ensure if user is the name of the first administrator.
+func (f *firstAdminAdder) ensureFor(ctx context.Context, user string) error {
+	if f == nil || user != f.admin.Name {
+		return nil
+	}
+	return f.ensure(ctx)
+}
+
+// isDue reports whether the cluster has never had an account. While it follows an ensemble, it cannot get one.
+func (f *firstAdminAdder) isDue() bool {
+	return store.Get(f.store, func(s *fsm.State) bool { return !s.Accounts.HadAccounts && s.Migration.Refusal() == nil })
+}
+
+func (f *firstAdminAdder) add(ctx context.Context) error {
+	by := sdk.Operator{Identities: []sdk.Identity{{Scheme: "server", ID: "auth.first_admin"}, sdk.Super}}
+	reply := f.control.Access(ctx, by, control.AccessRequest{Request: access.Request{
+		Do: access.AddAccount, Name: f.admin.Name, Password: &f.admin.Password, Roles: []string{access.AdminRole}, First: true,
+	}}).Reply
+	switch reply.Code {
+	case sdk.OK:
+		f.logger.Info("the cluster has its first administrator", "account", f.admin.Name)
+	case sdk.CodeNodeExists: // another member was faster
+	default:
+		return fmt.Errorf("%w: it could not add the first administrator: %s", sdk.ErrNotServing, reply.Error)
+	}
+	return nil
+}
+
+// rootCloser implements Config.CloseRoot. Before a server opens a session, it makes the root read-only for all but
+// superusers, unless the root's ACL was ever set. It uses ordinary writes, so all members and all releases apply them alike.
+type rootCloser struct {
+	store  *store.Store
+	logger *slog.Logger
+	open   func(context.Context) (sdk.Session, error) // opens a superuser's session
+	turn   chan struct{}                              // has capacity one, and holds a token while a goroutine closes the nodes
+	failed throttle
+}
+
+// ensureClosed returns nil when clients may have sessions. A nil rootCloser leaves the root open.
+func (r *rootCloser) ensureClosed(ctx context.Context) error {
+	if r == nil || !r.isUntouched() {
+		return nil
+	}
+	select {
+	case r.turn <- struct{}{}:
+		defer func() { <-r.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if !r.isUntouched() {
+		return nil
+	}
+	session, err := r.open(ctx)
+	if err != nil {
+		return err
+	}
+	caller := sdk.NewCaller(session)
+	defer func() { _ = caller.Close(ctx) }() // otherwise the session expires
+
+	// The tree may have been behind, and the new session has brought it up to date.
+	if !r.isUntouched() {
+		return nil
+	}
+	if err := closeNodes(ctx, caller); err != nil {
+		if ctx.Err() == nil && r.failed.due(refusedEvery) {
+			r.logger.Warn("clients get no session, because the root is still open: remove the cause, or turn off auth.close_root", "error", err)
+		}
+		return fmt.Errorf("%w: it could not close the root: %s", sdk.ErrNotServing, err.Error()) // the client must not get the code
+	}
+	return nil
+}
+
+// isUntouched reports whether the root still has the open ACL of a new tree.
+func (r *rootCloser) isUntouched() bool {
+	return store.Get(r.store, func(s *fsm.State) bool {
+		_, acl, stat, _ := s.Tree.Get("/")
+		return stat.Aversion == 0 && slices.ContainsFunc(acl, letsAnyoneChange)
+	})
+}
+
+func letsAnyoneChange(entry sdk.ACL) bool {
+	return entry.Identity == sdk.Anyone && entry.Perms&^sdk.PermRead != 0
+}
+
+// closeNodes closes the server's own nodes and then the root. The root comes last, so the next attempt repeats an
+// interrupted one. Several members may run closeNodes at the same time.
+func closeNodes(ctx context.Context, caller *sdk.Caller) error {
+	readOnly := []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Anyone}}
+	_, err := caller.Do(ctx, sdk.Op{Kind: sdk.OpCreate, Path: sdk.GroveRoot, ACL: readOnly})
+	if err != nil && !errors.Is(err, sdk.CodeNodeExists) {
+		return fmt.Errorf("%s: %w", sdk.GroveRoot, err)
+	}
+	for _, path := range []string{sdk.GroveRoot, sdk.ZooKeeperRoot + "/quota", sdk.ZooKeeperRoot, "/"} {
+		if err := closeNode(ctx, caller, path); err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	return nil
+}
+
+// closeNode leaves world:anyone only the permission to read a node, and keeps the other entries of its ACL.
+func closeNode(ctx context.Context, caller *sdk.Caller, path string) error {
+	for {
+		node, err := caller.Do(ctx, sdk.Op{Kind: sdk.OpGetACL, Path: path})
+		if err != nil || !slices.ContainsFunc(node.ACL, letsAnyoneChange) {
+			return err
+		}
+		acl := slices.DeleteFunc(slices.Clone(node.ACL), letsAnyoneChange)
+		acl = append(acl, sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Anyone})
+		_, err = caller.Do(ctx, sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: acl, Version: node.Stat.Aversion})
+		if !errors.Is(err, sdk.CodeBadVersion) {
+			return err
+		}
 	}
 }

@@ -2,14 +2,19 @@ package core
 
 import (
 	"cmp"
+	"encoding/binary"
+	"iter"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/auditonce"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/core/internal/varint"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -178,4 +183,160 @@ func withoutData(op *sdk.Op) sdk.Op {
 		copied.Ops[i] = withoutData(&op.Ops[i])
 	}
 	return copied
+}
+
+// auditedTogether is about the memory of the nodes that one Audited lists.
+const auditedTogether = 512 << 10
+
+// nodeFate says in which list of an Audited a node belongs.
+type nodeFate byte
+
+const (
+	nodeEnded nodeFate = iota
+	nodeDeleted
+	nodeCleared
+	keyDeleted
+	keyPut
+)
+
+// packedNodes holds the nodes of a transaction that do not fit the lists of its Audited. Each has its fate, its lease, the
+// length of the prefix that it shares with the path before, and the rest of its path.
+type packedNodes struct {
+	listed int // about the bytes of the nodes in the lists
+	bytes  []byte
+	last   string
+}
+
+// add notes a node. It may keep the path.
+func (a *Audited) add(fate nodeFate, path string, lease int64) {
+	p := &a.packed
+	if p.listed >= auditedTogether {
+		p.add(fate, path, lease)
+		return
+	}
+	const opBytes = 512
+	p.listed += opBytes + len(path)
+	switch fate {
+	case nodeEnded:
+		a.Ended = append(a.Ended, path)
+	case nodeDeleted:
+		a.Deleted = append(a.Deleted, path)
+	case nodeCleared:
+		a.Cleared = append(a.Cleared, path)
+	default:
+		op := sdk.Op{Kind: sdk.OpDelete, Path: path}
+		if fate == keyPut {
+			op.Kind, op.Lease = sdk.OpPut, lease
+		}
+		a.Op.Ops, a.Reply.Result.Multi = append(a.Op.Ops, op), append(a.Reply.Result.Multi, sdk.OpResult{})
+	}
+}
+
+func (p *packedNodes) add(fate nodeFate, path string, lease int64) {
+	shared := 0
+	for shared < min(len(path), len(p.last)) && path[shared] == p.last[shared] {
+		shared++
+	}
+	for _, n := range [...]int64{int64(fate), lease, int64(shared), int64(len(path) - shared)} {
+		p.bytes = binary.AppendUvarint(p.bytes, uint64(n))
+	}
+	p.bytes, p.last = append(p.bytes, path[shared:]...), path
+}
+
+// PackedBytes returns the memory of the nodes that only Parts lists.
+func (a *Audited) PackedBytes() int { return len(a.packed.bytes) }
+
+// Parts yields the Audited itself. For a transaction with very many nodes it then yields copies, which list the further
+// ones. See Config.AuditReadsParts.
+func (a *Audited) Parts() iter.Seq[*Audited] {
+	return func(yield func(*Audited) bool) {
+		r, path, part := varint.NewReader(a.packed.bytes), "", *a
+		for part.packed = (packedNodes{}); yield(new(part)) && len(r.Rest()) > 0; part.packed = (packedNodes{}) {
+			part.Ended, part.Deleted, part.Cleared, part.Op.Ops, part.Reply.Result.Multi = nil, nil, nil, nil, nil
+			for len(r.Rest()) > 0 && part.packed.listed < auditedTogether {
+				fate, lease, shared := r.Uvarint(), r.Uvarint(), r.Uvarint()
+				path = path[:shared] + string(r.Bytes())
+				part.add(nodeFate(fate), path, int64(lease))
+			}
+		}
+	}
+}
+
+// unpacking returns an auditor that reports each part, unless the given one reads the parts itself.
+func (audit auditor) unpacking(readsParts bool) auditor {
+	if audit == nil || readsParts {
+		return audit
+	}
+	return func(a *Audited) {
+		for part := range a.Parts() {
+			audit(part)
+		}
+	}
+}
+
+// endAuditor reports the nodes that the server deletes when a session, a lease or a node's own time ends. Apply holds the
+// state during each call.
+type endAuditor struct {
+	audit       auditor
+	chooser     *auditonce.Chooser
+	connections *connections
+	leadership  *leadership
+	state       *fsm.State
+}
+
+// session reports the ephemeral nodes of a session that ends. The state still has them.
+func (e *endAuditor) session(id int64) {
+	if e.audit == nil || e.state.Migration.Follows() { // the sessions belong to the ensemble, which audits them
+		return
+	}
+	a, known := &Audited{Session: id}, false
+	for path := range tree.EachEphemeral(e.state.Tree, id) {
+		a.add(nodeEnded, path, 0)
+	}
+	if len(a.Ended) > 0 {
+		a.Who, known = e.connections.client(id)
+		e.report(a, known)
+	}
+}
+
+// nodes reports the effects of a sweep, or of the revocation of a lease.
+func (e *endAuditor) nodes(notice fsm.Notice) {
+	if e.audit == nil {
+		return
+	}
+	a, own := &Audited{Cause: "nodeExpired"}, e.leadership.OwnTerm() != 0
+	switch t := notice.Record; {
+	case notice.Kind == fsm.LeaseRevoked:
+		a.Cause, a.Op.Lease, a.Session = "leaseRevoked", t.Op.Lease, t.Session
+		a.Who, own = e.connections.client(t.Session)
+	case t.Kind == txn.Discard:
+		a.Cause = "moduleUnused"
+	case sdk.Below(t.Op.Path, sdk.LeasesRoot):
+		_, name := sdk.SplitPath(t.Op.Path)
+		a.Cause = "leaseExpired"
+		a.Op.Lease, _ = strconv.ParseInt(name, 10, 64) // the name of a lease is its id
+	}
+	for effect := range tree.All(notice.Effects) {
+		switch {
+		case sdk.Below(effect.Path, sdk.LeasesRoot):
+		case effect.Kind == sdk.Deleted:
+			a.add(nodeDeleted, strings.Clone(effect.Path), 0)
+		case effect.Kind == sdk.Changed:
+			a.add(nodeCleared, strings.Clone(effect.Path), 0)
+		}
+	}
+	if len(a.Deleted)+len(a.Cleared) > 0 {
+		e.report(a, own)
+	}
+}
+
+// report writes the lines of the current transaction if they are this server's, and otherwise offers them.
+func (e *endAuditor) report(a *Audited, own bool) {
+	a.Reply.Zxid = e.state.Zxid
+	line := auditonce.Line{Zxid: e.state.Zxid, Time: e.state.Time, Write: func() { e.audit(a) }}
+	if own {
+		e.chooser.Write(line)
+	} else {
+		e.chooser.Offer(line)
+	}
 }

@@ -25,6 +25,6 @@
 // # Goroutines
 //
 // Node.start begins the goroutines that run as long as the server. In addition, one at a time computes a digest of the
-// state (compare.go), each open backup has one, and sessions have some that judge writes for them. Close ends all of them
+// state (comparer), each open backup has one, and sessions have some that judge writes for them. Close ends all of them
 // and waits. The packages replica, admit and session describe the goroutines that they start.
 package core

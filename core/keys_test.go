@@ -9,9 +9,17 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"github.com/grove-coordination/grove/core/history"
+	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/replica/batch"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 const etcd sdk.KeyRoot = "/etcd"
@@ -336,4 +344,540 @@ func TestBelowLevel4KeysCanOnlyBeRead(t *testing.T) {
 			t.Errorf("the transaction: %v", m.Code)
 		}
 	})
+}
+
+// openShop has the keys of a space that Ruby owns, public keys around them, and a key that an ACL hides from everybody.
+func openShop(t *testing.T) *teams {
+	w := openTeams(t)
+	w.root.must(create("/etcd", ""))
+	w.root.must(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/etcd"})
+	w.root.must(onKeys(putKey("/a", "1"), putKey("/shop/price", "2"), putKey("/shop-1", "3"), putKey("/z/acl", "4")))
+	w.root.must(sdk.Op{Kind: sdk.OpSetACL, Path: "/etcd/z/acl", Version: -1, ACL: []sdk.ACL{{Perms: sdk.PermWrite, Identity: sdk.Anyone}}})
+	w.do(access.Request{Do: access.AddSpace, Name: "shop", Path: "/etcd/shop"})
+	w.do(access.Request{Do: access.ChangeAccount, Name: "ruby", Roles: []string{"shop.owner"}})
+	return w
+}
+
+// readsKeys checks the result of GetKeys against a text or an error, and returns the revision.
+func (w *teams) readsKeys(who []sdk.Identity, request sdk.KeyRequest, want any) int64 {
+	w.t.Helper()
+	got, err := w.node.GetKeys(w.t.Context(), who, etcd, request)
+	var words []string
+	for _, key := range got.Keys {
+		words = append(words, fmt.Sprintf("%s=%s", key.Key, key.Data))
+	}
+	if got.More {
+		words = append(words, "more")
+	}
+	if got.Count != 0 {
+		words = append(words, fmt.Sprint(got.Count))
+	}
+	if wantErr, _ := want.(error); !errors.Is(err, wantErr) || err == nil && strings.Join(words, " ") != want {
+		w.t.Errorf("%+v: got %.200s and the error %v, want %v", request, strings.Join(words, " "), err, want)
+	}
+	return got.Revision
+}
+
+// putManyKeys writes more keys than a read visits while it holds the state.
+func (w *teams) putManyKeys(prefix string) {
+	var puts []sdk.KeyStep
+	for i := range smallRead + 1 {
+		puts = append(puts, putKey(fmt.Sprint(prefix, i), ""))
+	}
+	w.root.must(onKeys(puts...))
+}
+
+func TestTransactionReadsOnlyTheKeysOfItsSession(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openShop(t)
+		ruby, bill, public := w.as("ruby"), w.as("bill"), putKey("/a", "1")
+		writer := openClient(t, w.node, sdk.Login{Identities: w.login("ruby", access.Grant{Path: "/etcd", Perms: access.Perms(sdk.PermWrite)})})
+		price := oneKey("/shop/price")
+		for _, level := range []feature.Level{6, 7} {
+			w.node.store.Update(func(m *fsm.Machine) { m.Level = level })
+			for _, op := range []sdk.Op{
+				onKeys(getKeys(price)),
+				onKeys(public, getKeys(oneKey("/shop/missing"))),
+				onKeys(getKeys(sdk.KeySpan{Start: "/a", End: "/t"})),
+				onKeys(sdk.KeyStep{Span: sdk.KeyPrefix(""), Query: sdk.KeyQuery{CountOnly: true}}),
+				onKeys(sdk.KeyStep{Kind: sdk.KeyPut, Span: price, Previous: true}),
+				onKeys(sdk.KeyStep{Kind: sdk.KeyNested, Txn: onKeys(getKeys(price)).Keys}),
+				onKeys(deleteKeys(sdk.KeyPrefix("/shop/missing"))),
+				ifModified(price.Start, 1, public, public),
+				ifModified("/a", 1, public, getKeys(price)),
+			} {
+				ruby.gets(sdk.OK, op)
+				writer.gets(sdk.CodeNoAuth, op)
+				if reason := bill.gets(sdk.CodeNoAuth, op); !strings.Contains(reason, "roles do not let") {
+					t.Errorf("the reason is %q", reason)
+				}
+			}
+			created := ifModified(price.Start, 1, public, public)
+			created.Keys.If[0].Field = sdk.KeyCreated
+			openClient(t, w.node, sdk.Login{}).gets(sdk.CodeNoAuth, created)
+			writer.gets(sdk.OK, onKeys(putKey(price.Start, "2")))
+			bill.gets(sdk.OK, onKeys(getKeys(sdk.KeyPrefix("/shop-"))))
+			bill.gets(sdk.CodeNoAuth, onKeys(sdk.KeyStep{Kind: sdk.KeyPut, Span: oneKey("/shop/missing"), KeepData: true}))
+			bill.gets(sdk.CodeNoAuth, onKeys(getKeys(oneKey("/z/acl"))))
+			bill.gets(sdk.CodeNoAuth, onKeys(getKeys(sdk.KeyPrefix("/z/"))))
+		}
+		for account, want := range map[string]error{"ruby": nil, "bill": sdk.CodeNoAuth} {
+			if err := w.node.CheckKeys(t.Context(), etcd, w.login(account), []sdk.KeyRead{{Span: price}}); !errors.Is(err, want) {
+				t.Errorf("CheckKeys gives %s the error %v, want %v", account, err, want)
+			}
+		}
+	})
+}
+
+// A member of 0.6.0 proposes a transaction without a check, and applies it.
+func TestApplyChecksKeyReadsFromLevel7(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openShop(t)
+		bill := w.login("bill")
+		for level, want := range map[feature.Level]string{6: "/6=new", 7: ""} {
+			session, err := w.node.Open(within(t), sdk.Login{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			id, key := session.Info().ID, fmt.Sprint("/", level)
+			_ = session.Close() // the session outlives its connection
+			w.node.store.Update(func(m *fsm.Machine) {
+				m.Level = level
+				registration := m.Sessions.Get(id)
+				err = m.Apply(&batch.Entry{Time: m.Time, Term: m.Term}, []txn.Txn{{
+					Kind: txn.Write, Session: id, Seq: registration.NextSeq, Rules: m.Rules, Identities: bill,
+					Op: onKeys(getKeys(oneKey("/shop/price")), putKey(key, "new")),
+				}})
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.readsKeys(bill, sdk.KeyRequest{Span: oneKey(key)}, want)
+		}
+	})
+}
+
+func TestGetKeysOmitsHiddenKeys(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openShop(t)
+		ruby, bill, all := w.login("ruby"), w.login("bill"), sdk.KeyPrefix("")
+		w.root.must(overwriteKey("/etcd", fmt.Sprintf(`{"czxid":%d}`, w.root.ask(get("/etcd")).Result.Stat.Czxid)))
+		w.readsKeys(w.login("ada"), sdk.KeyRequest{Span: all}, "/a=1 /shop-1=3 /shop/price=2 /z/acl=4")
+		earlier := sdk.KeyQuery{Revision: w.readsKeys(ruby, sdk.KeyRequest{Span: all}, "/a=1 /shop-1=3 /shop/price=2")}
+		w.root.must(onKeys(deleteKeys(oneKey("/shop/price")), putKey("/a", "5")))
+		for range 2 { // the second round reads an image
+			w.readsKeys(bill, sdk.KeyRequest{Span: all, Query: sdk.KeyQuery{Limit: 2}, MaxBytes: 1000}, "/a=5 /shop-1=3")
+			w.readsKeys(bill, sdk.KeyRequest{Span: all, Query: sdk.KeyQuery{Limit: 1}}, "/a=5 more")
+			w.readsKeys(bill, sdk.KeyRequest{Span: all, Query: sdk.KeyQuery{CountOnly: true}}, "2")
+			w.readsKeys(bill, sdk.KeyRequest{Span: all, Query: earlier}, "/a=1 /shop-1=3")
+			w.readsKeys(ruby, sdk.KeyRequest{Span: all, Query: earlier}, "/a=1 /shop-1=3 /shop/price=2")
+			w.putManyKeys("/shop/many/")
+		}
+		for _, span := range []sdk.KeySpan{oneKey("/shop/missing"), sdk.KeyPrefix("/shop/"), oneKey("/z/acl"), sdk.KeyPrefix("/z/acl/")} {
+			w.readsKeys(bill, sdk.KeyRequest{Span: span}, sdk.CodeNoAuth)
+		}
+		w.root.must(onKeys(deleteKeys(oneKey("/z/acl"))))
+		w.readsKeys(bill, sdk.KeyRequest{Span: all, Query: earlier}, "/a=1 /shop-1=3")
+		w.do(access.Request{Do: access.RemoveSpace, Name: "shop", Force: true})
+		_, err := w.node.GetKeys(t.Context(), bill, etcd, sdk.KeyRequest{Span: all, Query: earlier})
+		if _, ok := errors.AsType[*sdk.KeysCompactedError](err); !ok {
+			t.Errorf("the earlier keys of a removed space: %v", err)
+		}
+	})
+}
+
+func TestGetKeysBoundsItsResult(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openShop(t)
+		w.putManyKeys("/many/")
+		w.root.must(onKeys(putKey("/a", strings.Repeat("x", 1000))))
+		w.readsKeys(nil, sdk.KeyRequest{Span: oneKey("/a"), MaxBytes: 1000}, sdk.CodeTooLarge)
+		w.readsKeys(nil, sdk.KeyRequest{Span: oneKey("/a"), MaxBytes: 1000, Query: sdk.KeyQuery{NoData: true}}, "/a=")
+		w.readsKeys(nil, sdk.KeyRequest{Span: sdk.KeyPrefix("/many/"), MaxBytes: 100_000}, sdk.CodeTooLarge)
+		w.readsKeys(nil, sdk.KeyRequest{Span: oneKey("/a"), MaxBytes: -1}, sdk.CodeBadArguments)
+	})
+}
+
+func TestGetKeysWaitsForAReadableChange(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openShop(t)
+		bill, request := w.login("bill"), sdk.KeyRequest{Span: sdk.KeySpan{Start: "/s", End: "/zz"}, Wait: 2 * time.Second}
+		// waits acts one second after a read has begun, and checks how many seconds the read takes.
+		waits := func(seconds time.Duration, want any, act func()) {
+			t.Helper()
+			took, begin := make(chan time.Duration, 1), time.Now()
+			go func() {
+				request.After = w.readsKeys(bill, request, want)
+				took <- time.Since(begin).Round(time.Second)
+			}()
+			time.Sleep(time.Second)
+			w.root.must(get("/")) // keeps the session alive
+			act()
+			if got := <-took; got != seconds*time.Second {
+				t.Errorf("the read of %v has taken %v, want %d s", want, got, seconds)
+			}
+		}
+		write := func(steps ...sdk.KeyStep) func() { return func() { w.root.must(onKeys(steps...)) } }
+		waits(0, "/shop-1=3", write())
+		waits(2, "/shop-1=3", write(putKey("/a", "outside"), putKey("/shop/price", "9"), putKey("/z/acl", "hidden")))
+		waits(1, "/shop-1=3 /t/u/v=1", write(putKey("/t/u/v", "1")))
+		waits(1, "/shop-1=3", write(deleteKeys(oneKey("/t/u/v"))))
+		write(deleteKeys(oneKey("/shop-1")))() // between two reads
+		waits(0, "", write())
+
+		flood := func() { w.putManyKeys("/b/" + strings.Repeat("x", 480)) } // the member forgets the earlier changes
+		waits(2, "", flood)
+		write(putKey("/t", "1"))()
+		flood()
+		waits(0, "/t=1", write())
+		waits(1, "", write(deleteKeys(sdk.KeyPrefix("/b/")), deleteKeys(oneKey("/t"))))
+
+		waits(2, "", func() { w.do(access.Request{Do: access.AddAccount, Name: "zoe"}) })
+		waits(1, "/shop/price=9", func() { w.do(access.Request{Do: access.ChangeAccount, Name: "bill", Roles: []string{"shop.owner"}}) })
+		revision := request.After
+		waits(1, sdk.ErrRevoked, func() { w.do(access.Request{Do: access.RemoveAccount, Name: "bill", Force: true}) })
+		bill, request.After = nil, revision
+		waits(1, sdk.OutageStopping, func() { w.node.leadership.outage.Set(sdk.OutageStopping) })
+	})
+}
+
+const keyInSpace, keyOutside = "/etcd/db/leader", "/etcd/outside"
+
+// openPrivateKeys has the keys of a private root as every release stores them. Ruby owns the space of keyInSpace.
+func openPrivateKeys(t *testing.T) *teams {
+	w := openTeams(t)
+	w.root.must(sdk.Op{Kind: sdk.OpCreate, Path: "/etcd", ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: tree.KeyClients}}})
+	w.root.must(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/etcd"})
+	w.root.must(onKeys(putKey("/db/leader", "first"), putKey("/outside", "first")))
+	if reply := w.do(access.Request{Do: access.AddSpace, Name: "db", Path: "/etcd/db"}); strings.Contains(fmt.Sprint(reply), "is not open") {
+		t.Errorf("the new space gets a warning: %v", reply)
+	}
+	w.do(access.Request{Do: access.ChangeAccount, Name: "ruby", Roles: []string{"db.owner"}})
+	return w
+}
+
+func overwriteKey(path, data string) sdk.Op {
+	return sdk.Op{Kind: sdk.OpSetData, Path: path, Data: []byte(data), Version: sdk.AnyVersion}
+}
+
+func TestRolesOpenPrivateKeysAtLevel6AndOnlyInSpaces(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openPrivateKeys(t)
+		ruby, atEtcd := w.as("ruby"), openClient(t, w.node, sdk.Login{Identities: append(w.login("ruby"), tree.KeyClients)})
+		expect := func(path string, want sdk.Code, reason string) {
+			t.Helper()
+			atEtcd.gets(sdk.OK, overwriteKey(path, "next"))
+			ruby.gets(want, overwriteKey(path, "next"))
+			ruby.gets(want, get(path))
+			said := w.do(access.Request{Do: access.Can, Name: "ruby", Operation: "write", Path: path}).Decision
+			if said.Allowed != (want == sdk.OK) || !strings.Contains(said.Because, reason) {
+				t.Errorf("can says %+v of %s, want %v and %q", *said, path, want, reason)
+			}
+			for _, stranger := range []string{"", "bill", "olga"} {
+				w.as(stranger).gets(sdk.CodeNoAuth, get(path))
+			}
+		}
+		w.node.store.Update(func(m *fsm.Machine) { // as beside a member of 0.5.0
+			m.Level = 5
+			accounts.SetLevel(m.Accounts, m.Level)
+		})
+		expect(keyInSpace, sdk.CodeNoAuth, "grove member upgrade")
+		w.node.store.Update(func(m *fsm.Machine) {
+			err := m.Apply(&batch.Entry{Time: m.Time, Term: m.Term}, []txn.Txn{{Kind: txn.Raise, Level: 6}})
+			if err != nil {
+				t.Error(err)
+			}
+		})
+		expect(keyInSpace, sdk.OK, "leaves that to the roles")
+		expect(keyOutside, sdk.CodeNoAuth, "gets into etcd's port")
+		ruby.gets(sdk.OK, onKeys(putKey("/db/new/key", "first")))
+		watcher := w.as("ruby")
+		watcher.must(sdk.Op{Kind: sdk.OpGetData, Path: keyInSpace, Watch: true})
+		w.do(access.Request{Do: access.RemoveSpace, Name: "db", Force: true})
+		watcher.isRevokedWithin(time.Second)
+		expect(keyInSpace, sdk.CodeNoAuth, "gets into etcd's port")
+		expect("/etcd/db/new/key", sdk.CodeNoAuth, "gets into etcd's port")
+	})
+}
+
+func TestOnlyRolesSeeTheChangesOfPrivateKeys(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openPrivateKeys(t)
+		w.root.keepHistory("/etcd", 100)
+		for account, want := range map[string]int{"ruby": 1, "bill": 0} {
+			c := w.as(account)
+			c.must(sdk.Op{Kind: sdk.OpAddWatch, Path: "/", Type: sdk.WatchRecursive})
+			feed, err := w.node.FollowAs(within(t), w.login(account), sdk.Following{From: w.node.store.Zxid()})
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.root.must(multiOf(overwriteKey(keyInSpace, account), overwriteKey(keyOutside, account), create("/"+account, "public")))
+			changes := make([]sdk.Transaction, 8)
+			count, _ := feed.Next(within(t), changes)
+			for path, want := range map[string]int{keyInSpace: want, keyOutside: 0} {
+				kept := c.ask(sdk.Op{Kind: sdk.OpGetChildren, Path: history.EntriesPath(path)}).Code
+				events, fed := strings.Count(fmt.Sprint(c.events), path), strings.Count(fmt.Sprint(changes[:count]), path)
+				if events != want || fed != want || kept != []sdk.Code{sdk.CodeNoAuth, sdk.OK}[want] {
+					t.Errorf("%s gets %d events and %d changes of %s, want %d; its history: %v", account, events, fed, path, want, kept)
+				}
+			}
+		}
+	})
+}
+
+func TestOnlyTheRuleOfARoleReadsPrivateKeys(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openPrivateKeys(t)
+		ruby := w.as("ruby")
+		ruby.must(celRule("db:grows", keyInSpace, "size(newText) > size(oldText)"))
+		ruby.gets(sdk.OK, overwriteKey(keyInSpace, "second"))
+		reason := w.root.gets(sdk.CodeBadArguments, overwriteKey(keyInSpace, "x"))
+		if list := w.node.DenialsFor(w.login("ruby")); len(list) != 1 || list[0].Reason != reason {
+			t.Errorf("the owner sees the denials %+v, want the reason %q", list, reason)
+		}
+		w.as("olga").must(celRule("peeks", keyInSpace, `oldText != "guess"`))
+		reason = ruby.gets(sdk.CodeBadArguments, overwriteKey(keyInSpace, "the third"))
+		if !strings.Contains(reason, "its author may not read") {
+			t.Errorf("the rule of an operator without a role says %q", reason)
+		}
+	})
+}
+
+func TestListedCertificateHasOnlyItsKeys(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", ListedFor: func(name string, loggedIn bool) string {
+			return map[bool]string{true: "/etcd"}[name == "kube" && !loggedIn]
+		}})
+		withTeam(t, n)
+		super := openClient(t, n, sdk.Login{Identities: []sdk.Identity{sdk.Super}})
+		for _, path := range []string{"/etcd", keyOutside, "/etcd2"} {
+			super.must(sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: tree.KeyClients}}})
+		}
+		login, mark := loginBy("x509", "CN=kube,O=shop"), ListedClient("/etcd", "kube")
+		kube := openClient(t, n, login)
+		kube.must(overwriteKey(keyOutside, "next"))
+		kube.gets(sdk.CodeNoAuth, get("/etcd2"))
+		mustAccess(t, n, access.Request{Do: access.AddSpace, Name: "db", Path: "/etcd/db"})
+		kube.gets(sdk.CodeNoAuth, get("/etcd/db"))
+		kube.gets(sdk.CodeNoAuth, overwriteKey("/etcd", "next"))
+		kube.gets(sdk.CodeNoAuth, sdk.Op{Kind: sdk.OpSetACL, Path: keyOutside, ACL: sdk.OpenACL(), Version: sdk.AnyVersion})
+		shown := slices.Concat(kube.ask(sdk.Op{Kind: sdk.OpWhoAmI}).Result.Who, n.Identities(login.Identities))
+		if slices.Contains(shown, mark) {
+			t.Errorf("programs see the identities %v", shown)
+		}
+		for _, subject := range []string{"CN=eve", "O=kube", `O=a\,CN=kube`, "CN=eve,CN=kube", "CN=kube+CN=eve", "2.5.4.3=#00,CN=kube"} {
+			openClient(t, n, loginBy("x509", subject)).gets(sdk.CodeNoAuth, get(keyOutside))
+		}
+		openClient(t, n, loginBy(mark.Scheme, mark.ID)).gets(sdk.CodeNoAuth, get(keyOutside))
+
+		token, hash := access.NewToken() // of a user for whom kube is a gateway
+		mustAccess(t, n, access.Request{Do: access.AddAccount, Name: "gina"})
+		mustAccess(t, n, access.Request{Do: access.AddToken, Name: "gina", TokenHash: hash})
+		gina, err := sdk.LogIn(within(t), n, sdk.Credentials{Secret: token})
+		if err != nil {
+			t.Fatal(err)
+		}
+		openClient(t, n, sdk.Login{Identities: slices.Concat(login.Identities, gina)}).gets(sdk.CodeNoAuth, get(keyOutside))
+
+		feed, err := n.FollowAs(within(t), login.Identities, sdk.Following{From: n.store.Zxid()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		kube.must(overwriteKey(keyOutside, "last"))
+		changes := make([]sdk.Transaction, 8)
+		count, _ := feed.Next(within(t), changes)
+		seen := fmt.Sprint(changes[:count])
+		n.Revoke([]sdk.Identity{mark})
+		kube.isRevokedWithin(time.Second)
+		_, err = feed.Next(within(t), changes)
+		if !strings.Contains(seen, keyOutside) || !errors.Is(err, sdk.ErrRevoked) {
+			t.Errorf("the feed has %s, and ends with %v", seen, err)
+		}
+
+		n.store.Update(func(m *fsm.Machine) { accounts.SetLevel(m.Accounts, 5) })
+		openClient(t, n, login).gets(sdk.CodeNoAuth, get(keyOutside))
+	})
+}
+
+// The server looks for the missing parents of a key while it holds the state. It gives up where Apply would.
+func TestDeepKeysUnderARule(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		c := openKeys(t, n)
+		c.putRule("r", `{"cel": "false", "paths": ["/etcd/closed"]}`)
+		for key, want := range map[string]sdk.Code{
+			"/open" + strings.Repeat("/", 2000):   sdk.OK,
+			"/closed" + strings.Repeat("/", 2000): sdk.CodeBadArguments,
+			"/other" + strings.Repeat("/", 3000):  sdk.CodeTooLarge,
+			"/other" + strings.Repeat("/", 1<<20): sdk.CodeTooLarge,
+		} {
+			if m := c.ask(onKeys(putKey(key, "v"))); m.Code != want {
+				t.Errorf("the put of %.8s with %d bytes gives %v, want %v", key, len(key), m.Code, want)
+			}
+		}
+	})
+}
+
+func TestARuleSeesKeysByItsEdition(t *testing.T) {
+	const (
+		schema     = `"schema": {"type": "object"}`
+		references = `"builtin": "references", "strict": true, "settings": "/etcd/routes /etcd/s"`
+		size       = `"builtin": "size", "strict": true, "settings": "/etcd/s - 4"`
+	)
+	set := func(key, value string) sdk.Op { return onKeys(putKey(key, value)) }
+	drop := func(key string) sdk.KeyStep { return deleteKeys(oneKey(key)) }
+	null := sdk.Op{Kind: sdk.OpSetData, Path: "/etcd/s/both", Version: sdk.AnyVersion}
+	ephemeral := create("/etcd/s/e", "")
+	ephemeral.Mode, ephemeral.Data = sdk.ModeEphemeral, nil
+	for _, test := range []struct {
+		name, rule string
+		write      sdk.Op
+		refusedIn  string // the editions
+	}{
+		{"new empty key", schema, set("/new", ""), "2"},
+		{"empty key stays empty", schema, set("/s/empty", ""), "2"},
+		{"parent becomes an empty key", schema, set("/s/parent", ""), "2"},
+		{"empty node outside", schema, create("/plain", ""), ""},
+		{"typed", `"builtin": "typed"`, set("/new", ""), "2"},
+		{"monotonic", `"builtin": "monotonic"`, set("/new", ""), "2"},
+		{"new text", `"cel": "newText != ''"`, set("/new", ""), "2"},
+		{"old text", `"cel": "oldText != ''"`, set("/s/empty", "1"), "2"},
+		{"old text of a parent", `"cel": "oldText != ''"`, set("/s/parent", "1"), ""},
+		{"new parent", `"cel": "name == 'key'"`, set("/new/key", "1"), "1"},
+		{"bad name of a parent", `"builtin": "naming"`, set("/Bad_Name/key", "1"), "12"},
+		{"good name of a parent", `"builtin": "naming"`, set("/good/key", "1"), ""},
+		{"name without a leading slash", `"builtin": "naming"`, set("good/key", "1"), "1"},
+		{"ephemeral node with null data", references, ephemeral, "12"},
+		{"deleted parent", `"cel": "name == 'key'"`, deleteTree("/etcd/s/parent"), "1"},
+		{"first value", `"builtin": "immutable"`, set("/s/parent", "1"), "1"},
+		{"second value", `"builtin": "immutable"`, set("/s/empty", "1"), "12"},
+		{"first value of a new parent", `"builtin": "immutable"`, onKeys(putKey("/a/b", "1"), putKey("/a", "1")), "1"},
+		{"first value is a create", `"cel": "false", "kinds": ["create"]`, set("/s/parent", "1"), "2"},
+		{"second value is no create", `"cel": "false", "kinds": ["create"]`, set("/s/both", "1"), ""},
+		{"null is a delete", `"cel": "false", "kinds": ["delete"]`, null, "2"},
+		{"has a parent", `"cel": "before.has('/etcd/s/parent') || after.has('/etcd/s/parent')"`, set("/new", "1"), "2"},
+		{"has an empty key", `"cel": "before.has('/etcd/s/empty') && after.has(path)"`, set("/s/parent", ""), ""},
+		{"parent without keys", `"cel": "'/etcd/s/gone' in before.children('/etcd/s')"`, set("/new", "1"), "2"},
+		{"last key", `"cel": "'/etcd/s/parent' in after.children('/etcd/s')"`, onKeys(drop("/s/parent/key")), "2"},
+		{"key becomes a parent", `"cel": "path in after.children(parent)"`, onKeys(drop("/s/both")), "1"},
+		{"reference to a parent", references, set("/routes/r", "parent"), "2"},
+		{"reference to an empty key", references, set("/routes/r", "empty"), ""},
+		{"room of a parent without keys", size, set("/s/new/key", "1"), "1"},
+		{"parent gets a key again", size, onKeys(putKey("/s/gone/key", "1"), putKey("/s/new", "1")), "12"},
+	} {
+		for _, edition := range []string{"1", "2"} {
+			simulate(t, func(t *testing.T) {
+				n := openNode(t, Config{ID: "n1"})
+				c := openKeys(t, n)
+				c.must(onKeys(putKey("/s/empty", ""), putKey("/s/parent/key", "1"), putKey("/s/both", "1"), putKey("/s/both/key", "1")))
+				c.must(sdk.Op{Kind: sdk.OpPut, Path: "/etcd/s/gone/too"})
+				c.putRule("r", fmt.Sprintf(`{%s, "paths": ["/**"], "edition": %s}`, test.rule, edition))
+				m, want := c.pipeline(test.write)[0], strings.Contains(test.refusedIn, edition)
+				if (m.Result.Refusal != nil) != want || !want && m.Code != sdk.OK {
+					t.Errorf("%s, edition %s: %v, %v", test.name, edition, m.Code, m.Result.Refusal)
+				}
+				if outdated := n.Rules()[0].Outdated; (outdated != "") != (edition == "1") {
+					t.Errorf("%s, edition %s: outdated is %q", test.name, edition, outdated)
+				}
+			})
+		}
+	}
+}
+
+func TestAParentBecomesAKeyWithALease(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openKeys(t, openNode(t, Config{ID: "n1"}))
+		c.putRule("r", `{"builtin": "immutable", "paths": ["/etcd/**"], "edition": 2}`)
+		c.must(onKeys(putKey("/a/b", "1")))
+		leased := putKey("/a", "1")
+		leased.Lease = c.grantLease(time.Hour)
+		c.must(onKeys(leased))
+	})
+}
+
+func TestNullDataDoesNotHideTheACLOfANewKey(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openKeys(t, openNode(t, Config{ID: "n1"}))
+		c.must(onKeys(putKey("/a/b", "1")))
+		c.putRule("r", `{"builtin": "owner", "paths": ["/etcd/**"], "edition": 2}`)
+		null := sdk.Op{Kind: sdk.OpSetData, Path: "/etcd/a", Version: sdk.AnyVersion}
+		value := null
+		value.Data = []byte("1")
+		refusal := c.pipeline(sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{null, value}})[0].Result.Refusal
+		if refusal == nil || !strings.Contains(refusal.Reason, "world:anyone") {
+			t.Errorf("refusal %v, want one that names the ACL of the parent", refusal)
+		}
+	})
+}
+
+func TestAPatternForgetsTheRootOfKeys(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		c := openKeys(t, n)
+		c.must(onKeys(putKey("/service/db/config", "1"), putKey("bare/a", "1"), putKey("/both/a", "1")))
+		c.must(create("/both", ""))
+		c.putRule("r", `{"cel": "new > 0", "paths": ["/a"]}`)
+		for pattern, meant := range map[string]string{
+			"/service/*/config": "/etcd/service/*/config", "/bare/*": "/etcd/%-/bare/*",
+			"/etcd/service/*": "", "/**/config": "", "/both/*": "", "/later/*": "",
+		} {
+			rule := fmt.Appendf(nil, `{"cel": "new > 0", "paths": [%q]}`, pattern)
+			op := sdk.Op{Kind: sdk.OpSetData, Path: "/grove/validators/r", Data: rule, Version: sdk.AnyVersion}
+			warnings := c.pipeline(op)[0].Result.Warnings
+			weak := n.Rules()[0].Weak
+			if want := meant != ""; (len(warnings) > 0) != want || (weak != "") != want || !strings.Contains(weak, meant) {
+				t.Errorf("%s: warnings %v, weakness %q", pattern, warnings, weak)
+			}
+		}
+	})
+}
+
+func TestARuleAboutValuesAcceptsLocksAndLabelsAndNoOtherEmptyKey(t *testing.T) {
+	for _, rule := range []string{
+		`"schema": {"type": "object"}`,
+		`"schema": {"type": "object", "properties": {"n": {"default": 1}}}, "defaults": true`,
+		`"builtin": "typed", "strict": true`,
+		`"builtin": "json-schema", "settings": {"type": "object"}`,
+		`"cel": "new.n > 0"`,
+		`"cel": "newText.startsWith('{') && oldText != ''"`,
+		`"cel": "new.n > 0 && old.n > 0", "format": "toml"`,
+	} {
+		simulate(t, func(t *testing.T) {
+			c := openKeys(t, openNode(t, Config{ID: "n1"}))
+			c.putRule("r", `{"paths": ["/etcd/shop/**"], "edition": 2, `+rule+"}")
+			own, other := c.grantLease(time.Hour), c.grantLease(time.Hour)
+			key := fmt.Sprintf("/shop/nightly/%x", own)
+			put := func(key, value string, lease int64) sdk.KeyStep {
+				step := putKey(key, value)
+				step.Lease, step.KeepLease = max(lease, 0), lease == sdk.KeepLease
+				return step
+			}
+			for _, test := range []struct {
+				name     string
+				step     sdk.KeyStep
+				accepted bool
+			}{
+				{"no lease", put(key, "", 0), false},
+				{"another lease", put(key, "", other), false},
+				{"another name", put("/shop/config", "", own), false},
+				{"a campaign with a bad value", put(key, "bad", own), false},
+				{"lock", put(key, "", own), true},
+				{"lock again", put(key, "", own), true},
+				{"a waiter raises the version", put(key, "", sdk.KeepLease), true},
+				{"a bad proclamation", put(key, "bad", sdk.KeepLease), false},
+				{"the key leaves its lease", put(key, "", 0), false},
+				{"unlock", deleteKeys(oneKey(key)), true},
+				{"a label", put("/shop/config\x00label-flags-7", "", 0), true},
+				{"a label with a bad value", put("/shop/config\x00label-flags-7", "bad", 0), false},
+				{"a key below a label", put("/shop/config\x00label-flags-7/a", "", 0), false},
+				{"no zero byte", put("/shop/config%00label-flags-7", "", 0), false},
+				{"a lock of release 0.5.0", put(key+"-hold-0123456789abcdef", "", own), true},
+			} {
+				m := c.pipeline(onKeys(test.step))[0]
+				if (m.Code == sdk.OK) != test.accepted || (m.Result.Refusal == nil) != test.accepted {
+					t.Errorf("%s: %s: %v, %v", rule, test.name, m.Code, m.Result.Refusal)
+				}
+			}
+		})
+	}
 }

@@ -2,16 +2,29 @@ package core
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // awaitLevel waits until a new cluster has its feature level. Nothing else changes the state of a node without clients.
@@ -144,5 +157,215 @@ func TestNewOperationNeedsItsLevel(t *testing.T) {
 				t.Errorf("at level %d: %v, want %v", level, got, want)
 			}
 		}
+	})
+}
+
+// One member of a new cluster stalls before the first election. The others reach the newest level without it, and it gets
+// that level when it continues.
+func TestNewClusterGetsItsLevelWhileAMemberStalls(t *testing.T) {
+	for stalled := range 3 {
+		simulate(t, func(t *testing.T) {
+			listeners, list := members(t, "n1", "n2", "n3")
+			var nodes []*Node
+			for i, m := range list {
+				nodes = append(nodes, openQuiet(t, Config{ID: m.ID, Members: list, PeerListener: listeners[i]}))
+			}
+			others := slices.Delete(slices.Clone(nodes), stalled, stalled+1)
+			await(t, "two members have founded the cluster", func() bool {
+				return others[0].log.FoundingLevel() != 0 && others[1].log.FoundingLevel() != 0
+			})
+			network, _ := networks.Load(t)
+			host, _, _ := net.SplitHostPort(list[stalled].Addr)
+			network.(*simnet.Network).Pause(host)
+			awaitNewCluster(t, others)
+			openClient(t, others[0], sdk.Login{})
+			await(t, "the others have the level", func() bool { return others[0].Level() == FeatureLevel })
+			network.(*simnet.Network).Resume(host)
+			await(t, "the stalled member has the level", func() bool { return nodes[stalled].Level() == FeatureLevel })
+		})
+	}
+}
+
+// openBeforeLevel returns a node that serves at level 1, and raises the level a second later.
+func openBeforeLevel(t *testing.T) *Node {
+	t.Helper()
+	n := openNode(t, Config{ID: "n1"})
+	awaitLevel(t, n)
+	synctest.Wait()
+	n.store.Update(func(m *fsm.Machine) { m.Level = 1 })
+	time.AfterFunc(time.Second, n.levels.elected.send)
+	return n
+}
+
+// A client comes after the first election and before the level of the new cluster is applied. Its session opens only when
+// the cluster has the level, so that it can use every operation. If the level never comes, only the first client waits.
+func TestFirstSessionWaitsForTheFoundingLevel(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openBeforeLevel(t)
+		c := openClient(t, n, sdk.Login{})
+		c.must(create("/keys", ""))
+		c.must(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/keys"})
+
+		n.store.Update(func(m *fsm.Machine) { m.Level = 1 }) // and this time no member raises it
+		for _, longest := range []time.Duration{firstLevelTimeout + time.Second, time.Second} {
+			began := time.Now()
+			if openClient(t, n, sdk.Login{}); time.Since(began) > longest {
+				t.Errorf("the session opened after %v, want at most %v", time.Since(began), longest)
+			}
+		}
+	})
+}
+
+// An operator adds an account at the same moment, which needs no session. That request waits for the level too.
+func TestFirstAccountWaitsForTheFoundingLevel(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openBeforeLevel(t)
+		mustAccess(t, n, access.Request{Do: access.AddAccount, Name: "ada", Password: hashed(t, "ada", "her password")})
+	})
+}
+
+// foundersLog is a log that loses all proposals, and counts them.
+type foundersLog struct {
+	log
+	level     uint64
+	proposals atomic.Int64
+	busy      atomic.Bool
+}
+
+func (l *foundersLog) FoundingLevel() uint64 { return l.level }
+
+func (l *foundersLog) Propose([]byte) error {
+	if l.busy.Load() {
+		return replica.ErrBusy
+	}
+	l.proposals.Add(1)
+	return nil
+}
+
+// A founder proposes the level after each election until the cluster has it, also as a follower. Other members never do.
+func TestFounderRepeatsALostLevel(t *testing.T) {
+	for founding, want := range map[uint64][]int64{0: {0, 0, 0, 0, 0}, 1: {0, 0, 0, 0, 0}, 2: {1, 2, 2, 3, 3}} {
+		synctest.Test(t, func(t *testing.T) {
+			log := &foundersLog{level: founding}
+			r := &levelRaiser{
+				log: log, store: store.New(feed.Default()), proposer: &proposer{log: log}, leadership: newLeadership(nil), elected: make(signal, 1),
+			}
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			go r.raiseNewCluster(ctx)
+			var got []int64
+			after := func(d time.Duration) {
+				time.Sleep(d)
+				synctest.Wait()
+				got = append(got, log.proposals.Load())
+			}
+			elect := func(ownTerm uint64) {
+				r.leadership.ownTerm.Store(ownTerm)
+				r.elected.send()
+			}
+			elect(2)
+			after(0)
+			elect(0)
+			after(time.Minute)
+			log.busy.Store(true)
+			elect(4)
+			after(0)
+			log.busy.Store(false)
+			after(time.Minute)
+			r.store.Update(func(m *fsm.Machine) { m.Level = 2 })
+			elect(5)
+			after(time.Minute)
+			if !slices.Equal(got, want) {
+				t.Errorf("with the founding level %d the numbers of proposals are %v, want %v", founding, got, want)
+			}
+		})
+	}
+}
+
+// A member of release 0.3.0 cannot decode the writes of ClickHouse Keeper, but the reads need no log.
+func TestKeepersWritesNeedLevel4(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		awaitLevel(t, n)
+		n.sessions.lock.Lock()
+		n.sessions.state.Level = 3
+		n.sessions.lock.Unlock()
+		c := openClient(t, n, sdk.Login{})
+		c.must(create("/a", ""))
+		for _, kind := range requestKinds() {
+			if op := sampleRequest(t, kind); kind.Info().Keeper && kind.Writes() {
+				c.gets(sdk.CodeUnimplemented, op)
+				c.gets(sdk.CodeUnimplemented, multiOf(sdk.Op{Kind: sdk.OpCheckAbsent, Path: "/b"}, op))
+			} else if kind.Info().Keeper {
+				c.must(op)
+			}
+		}
+	})
+}
+
+func TestLevel4RefusesADeleteWhoseHistoryDoesNotFit(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", Memory: roomFor(1 << 20)})
+		c, super := openKeys(t, n), openClient(t, n, asSuper)
+		c.must(sdk.Op{Kind: sdk.OpGrantLease, Lease: 7, TTL: 60_000})
+		puts, each := putMany("/jobs/", 520), sdk.Op{Kind: sdk.OpMulti}
+		for i := range puts {
+			puts[i].Lease = 7
+			each.Ops = append(each.Ops, remove(fmt.Sprintf("/etcd/jobs/%05d", i)))
+		}
+		c.must(onKeys(append(puts, putMany("/other/", 520)...)...))
+		super.keepHistory("/etcd/jobs", 3000)
+		n.store.Update(func(m *fsm.Machine) { m.Level = 4 })
+		for _, op := range []sdk.Op{
+			onKeys(deleteKeys(everyKey)), {Kind: sdk.OpDeleteTree, Path: "/etcd/jobs"}, {Kind: sdk.OpRevokeLease, Lease: 7}, each,
+		} {
+			if r := c.ask(op).Result.Refusal; r == nil || !strings.Contains(r.Reason, "grove member upgrade") {
+				t.Fatalf("%v gets the refusal %v", op.Kind, r)
+			}
+		}
+		c.must(onKeys(deleteKeys(sdk.KeyPrefix("/other/"))))
+		c.must(onKeys(deleteKeys(sdk.KeyPrefix("/jobs/000"))))
+		n.store.Update(func(m *fsm.Machine) { m.Level = FeatureLevel })
+		c.must(onKeys(deleteKeys(everyKey)))
+	})
+}
+
+// Nobody can refuse the end of a session or lease, so the server refuses the write that would make that end too large.
+func TestLevel4RefusesNodesWhoseEndDoesNotFit(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", Memory: roomFor(1 << 20)})
+		c, super := openKeys(t, n), openClient(t, n, asSuper)
+		owned := func(path string) sdk.Op {
+			return sdk.Op{Kind: sdk.OpCreate, Path: path, Mode: sdk.ModeEphemeralSequential, ACL: sdk.OpenACL()}
+		}
+		leased := func(puts ...sdk.KeyStep) sdk.Op {
+			for i := range puts {
+				puts[i].Lease = 7
+			}
+			return onKeys(puts...)
+		}
+		refused := func(by *client, op sdk.Op) {
+			t.Helper()
+			if r := by.ask(op).Result.Refusal; r == nil || !strings.Contains(r.Reason, "grove member upgrade") {
+				t.Errorf("%v %s gets the refusal %v", op.Kind, op.Path, r)
+			}
+		}
+		n.store.Update(func(m *fsm.Machine) { m.Level = 4 })
+		super.keepHistory("/etcd/kept", 100)
+		c.must(sdk.Op{Kind: sdk.OpGrantLease, Lease: 7, TTL: 60_000})
+		refused(c, leased(putMany("/kept/", 1020)...))
+		c.must(leased(putMany("/jobs/", 510)...))
+		c.must(leased(putKey("/kept/fits", "v")))
+		c.multi(510, func(int) sdk.Op { return owned("/etcd/jobs/e") })
+
+		refused(c, owned("/etcd/kept/e"))
+		refused(c, leased(putKey("/kept/new", "v")))
+		refused(c, sdk.Op{Kind: sdk.OpPut, Path: "/etcd/kept/new", Lease: 7})
+		refused(super, create(history.PolicyPath("/etcd/jobs"), `{"keep":5}`))
+		c.must(leased(putKey("/kept/fits", "again")))
+		super.must(owned("/etcd/kept/lock"))
+		super.must(create(history.PolicyPath("/config"), `{"keep":5}`))
+		n.store.Update(func(m *fsm.Machine) { m.Level = FeatureLevel })
+		c.must(owned("/etcd/kept/e"))
 	})
 }

@@ -3,16 +3,22 @@ package core
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/login"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -255,4 +261,189 @@ func (r *readerLogin) refresh(state *fsm.State) error {
 	}
 	r.who, r.seen = append([]sdk.Identity{}, r.all.completeIn(state, who)...), now
 	return nil
+}
+
+// ErrNoProvider is for Config.VerifyToken to wrap if none of its providers has issued a token. If the client has sent a name
+// too, the node then takes the text for a password.
+var ErrNoProvider = login.ErrNoProvider
+
+// maxSearchedEntries limits the ACL entries that HashedUsers looks at, because writes wait meanwhile.
+const maxSearchedEntries = 20_000
+
+// HashedUsers returns the sorted names of the accounts and of the users of the configuration for which an ACL has the
+// hash of a password. That password opens the node even after the user has got another. The hashes of superusers do not
+// count. It looks at the first 20,000 entries of distinct ACLs.
+func (n *Node) HashedUsers() []string {
+	isAccount := make(map[string]bool) // by user
+	n.store.View(func(s *fsm.State) {
+		tree.EachACLEntry(s.Tree, maxSearchedEntries, func(entry sdk.ACL) {
+			if entry.Scheme == sdk.SchemeDigest && !n.cfg.isSuper(entry.Identity) {
+				user := entry.Identity.Shown().ID
+				_, isAccount[user] = s.Accounts.Passwords(user)
+			}
+		})
+	})
+	maps.DeleteFunc(isAccount, func(user string, is bool) bool { return !is && (n.cfg.HasFileUser == nil || !n.cfg.HasFileUser(user)) })
+	return slices.Sorted(maps.Keys(isAccount))
+}
+
+// CheckFrontendIdentity returns nil.
+//
+// Deprecated: A frontend may always use its identity, because no member can run release 0.2.0.
+func (n *Node) CheckFrontendIdentity(context.Context, sdk.Identity) error { return nil }
+
+const (
+	tokenReportEvery = 5 * time.Second
+	tokenReportAfter = 50 // changes of the accounts, after which a report does not wait for its time
+)
+
+// tokenUse records which tokens the clients of this server use. Many goroutines may use it at once.
+type tokenUse struct {
+	now func() time.Time
+
+	mu   sync.Mutex                   // guards the fields below; taken after the state
+	last map[string]accounts.TokenUse // by credential
+	held map[string]int               // by credential: the clients that follow its rights, as those without a session do
+}
+
+func newTokenUse(now func() time.Time) *tokenUse {
+	return &tokenUse{now: now, last: map[string]accounts.TokenUse{}, held: map[string]int{}}
+}
+
+// note records that a client uses its tokens now.
+func (u *tokenUse) note(who []sdk.Identity) { u.change(who, 0) }
+
+// hold records that a client uses its tokens until release is called.
+func (u *tokenUse) hold(who []sdk.Identity) (release func()) {
+	u.change(who, 1)
+	return func() { u.change(who, -1) }
+}
+
+func (u *tokenUse) change(who []sdk.Identity, holders int) {
+	for _, id := range who {
+		if id.Scheme != sdk.SchemeCredential || !accounts.IsToken(id.ID) {
+			continue
+		}
+		now := u.now().UnixMilli()
+		u.mu.Lock()
+		u.last[id.ID] = u.last[id.ID].Extended(now)
+		u.held[id.ID] += holders
+		if u.held[id.ID] == 0 {
+			delete(u.held, id.ID)
+		}
+		u.mu.Unlock()
+	}
+}
+
+// noteHeld records that the held tokens are in use now. The caller holds mu.
+func (u *tokenUse) noteHeld() {
+	now := u.now().UnixMilli()
+	for credential := range u.held {
+		u.last[credential] = u.last[credential].Extended(now)
+	}
+}
+
+// news returns the uses that the accounts want, as the changes that report them. It forgets the tokens that have ended. The
+// caller holds the state.
+func (u *tokenUse) news(table *accounts.Table) (changes []accounts.Change) {
+	const perChange = 100 // with the longest names, about maxChange
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.noteHeld()
+	for credential, use := range u.last {
+		wanted, works := accounts.WantsUse(table, credential, use.Last)
+		if !works {
+			delete(u.last, credential)
+		}
+		if !wanted {
+			continue
+		}
+		if len(changes) == 0 || len(changes[len(changes)-1].Used) == perChange {
+			changes = append(changes, accounts.Change{Used: map[string]int64{}})
+		}
+		changes[len(changes)-1].Used[credential] = use.Last
+	}
+	return changes
+}
+
+// tokenReporter tells the cluster which tokens are in use at this server, so that others make room at a limit.
+type tokenReporter struct {
+	choreBase
+	connections *connections
+	use         *tokenUse
+
+	reported time.Time
+	version  uint64 // of the accounts at that time
+}
+
+// noteConnected records that the connected sessions use their tokens now.
+func (r *tokenReporter) noteConnected() {
+	for _, served := range r.connections.list() {
+		r.use.note(served.Identities())
+	}
+}
+
+// report proposes the uses that the state lacks, if a report is due.
+func (r *tokenReporter) report() {
+	var version uint64
+	var exist, wanted bool
+	r.store.View(func(s *fsm.State) {
+		version = s.Accounts.Version()
+		exist = s.Accounts.Counts().Tokens > 0
+		wanted = s.Level.Has(feature.UserLimits) && s.Accounts.Counts().Tokens >= accounts.ManyTokens
+	})
+	if time.Since(r.reported) < tokenReportEvery && version < r.version+tokenReportAfter {
+		return
+	}
+	r.reported, r.version = time.Now(), version
+	if exist {
+		r.noteConnected()
+	}
+	var changes []accounts.Change
+	r.store.View(func(s *fsm.State) { changes = r.use.news(s.Accounts) })
+	if !wanted {
+		return
+	}
+	for _, change := range changes {
+		_ = r.proposer.try(txn.Txn{Kind: txn.Access, Access: change.Encode()}) // or with the next report
+	}
+}
+
+// ExpiringTokens returns the long-lived tokens that the clients of a node use and that expire soon, the earliest first.
+// The caller must not change their limits.
+func ExpiringTokens(n *Node) (list []access.Token) {
+	uses, now := n.chores.tokens.currentUses(), n.cfg.now().UnixMilli()
+	n.store.View(func(s *fsm.State) {
+		for credential, use := range uses {
+			if k := accounts.ExpiringToken(s.Accounts, credential, use, now); k != nil {
+				list = append(list, *k)
+			}
+		}
+	})
+	slices.SortFunc(list, func(a, b access.Token) int { return cmp.Or(cmp.Compare(a.Expires, b.Expires), cmp.Compare(a.ID, b.ID)) })
+	return list
+}
+
+// currentUses returns the latest use of each token at this server, by credential.
+func (r *tokenReporter) currentUses() map[string]accounts.TokenUse {
+	r.noteConnected()
+	r.use.mu.Lock()
+	defer r.use.mu.Unlock()
+	r.use.noteHeld()
+	return maps.Clone(r.use.last)
+}
+
+// usedAmong returns the credentials from a list that are in use at this server.
+func (r *tokenReporter) usedAmong(credentials []string) []string {
+	uses, now := r.currentUses(), r.use.now().UnixMilli()
+	return slices.DeleteFunc(slices.Clone(credentials), func(credential string) bool { return !uses[credential].IsRecent(now) })
+}
+
+// answer answers question.UsedTokens. The body and the answer are JSON lists of credentials.
+func (r *tokenReporter) answer(_ context.Context, body []byte) ([]byte, error) {
+	var credentials []string
+	if err := json.Unmarshal(body, &credentials); err != nil {
+		return nil, err
+	}
+	return json.Marshal(r.usedAmong(credentials))
 }

@@ -2,18 +2,29 @@ package core
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/capacity"
+	"github.com/grove-coordination/grove/core/internal/failover"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/prefault"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -284,4 +295,343 @@ func (n machine) answerLeases(_ context.Context, term uint64, question []byte) (
 // Report implements replica.Machine: on the leader, a node tells which of its sessions were heard of.
 func (n machine) Report(_ string, data []byte) {
 	n.chores.expirer.tracker.Heard(lease.DecodeReport(data), time.Now())
+}
+
+// proposer puts the records of this server into the log.
+type proposer struct {
+	id     string // the origin of the records
+	log    log
+	sender *failover.Sender
+	window *capacity.Window // limits the memory of records that are proposed and not applied yet
+	lost   atomic.Uint64    // see sdk.Measures
+	large  atomic.Bool      // the cluster has feature.LargeRecords
+}
+
+func (p *proposer) encode(record *txn.Txn) []byte {
+	record.Origin = p.id
+	return txn.Append(nil, record)
+}
+
+// Propose puts a record into the log as soon as there is room. It does not wait for the commit. If a change of the leader
+// loses the record before ctx ends, the sender proposes it again.
+func (p *proposer) Propose(ctx context.Context, record txn.Txn) error {
+	err := p.ProposeInTerm(ctx, 0, p.encode(&record))
+	if err != nil && !errors.Is(err, ctx.Err()) {
+		return fmt.Errorf("%w: %w", sdk.ErrNotServing, err)
+	}
+	return err
+}
+
+// ProposeInTerm puts an encoded record into the log as soon as there is room. With a term other than 0, the record counts
+// only in that term of this leader.
+func (p *proposer) ProposeInTerm(ctx context.Context, term uint64, record []byte) error {
+	for {
+		room, err := p.offer(term, record, ctx.Done())
+		if errors.Is(err, replica.ErrNoLeader) {
+			p.lost.Add(1)
+		}
+		if room == nil {
+			return err
+		}
+		select {
+		case <-room:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// offer passes a record to the log unless the window or the log is full, or the leader changes. Then it returns a channel
+// that is closed when the caller should try again.
+func (p *proposer) offer(term uint64, record []byte, abandoned <-chan struct{}) (room <-chan struct{}, err error) {
+	if len(record) > replica.MaxRecord && !p.large.Load() {
+		return nil, fmt.Errorf("%w for a feature level below %d", replica.ErrTooLarge, feature.LargeRecords)
+	}
+	if room := p.window.Enter(record); room != nil {
+		return room, nil
+	}
+	if term == 0 {
+		room, err = p.sender.Propose(record, abandoned)
+	} else {
+		err = p.log.ProposeIn(term, record)
+	}
+	if err != nil || room != nil {
+		p.window.Leave(record)
+	}
+	if errors.Is(err, replica.ErrBusy) {
+		return p.log.Room(), nil
+	}
+	return room, err
+}
+
+// try proposes a small record of the server itself. It bypasses the window, and fails if the log is full.
+func (p *proposer) try(record txn.Txn) error { return p.log.Propose(p.encode(&record)) }
+
+// TryInTerm works like try, for a record that counts only in the given term of this leader.
+func (p *proposer) TryInTerm(term uint64, record txn.Txn) error {
+	return p.log.ProposeIn(term, p.encode(&record))
+}
+
+// adoptLevel takes the feature level of the cluster.
+func (p *proposer) adoptLevel(level feature.Level) { p.large.Store(level.Has(feature.LargeRecords)) }
+
+// ForgetPending empties the window, because the records in it may be lost.
+func (p *proposer) ForgetPending() { p.window.Clear() }
+
+// allowedSilence returns how long a member may be silent before an election begins, or 0 for the default. Libraries copy a
+// large write without interruption, which holds up the heartbeats; see package bulk.
+func allowedSilence(maxData int) time.Duration {
+	if maxData <= replica.MaxRecord {
+		return 0
+	}
+	return 500 * time.Millisecond * time.Duration(min(maxData, 4*replica.MaxRecord)) / replica.MaxRecord
+}
+
+// replies passes the outcomes that Apply decides to the clients of this server. Apply holds the state during each call.
+type replies struct{ *Node }
+
+var _ fsm.Clients = replies{}
+
+// Opened implements fsm.Clients. The server that proposed the record serves the session.
+func (n replies) Opened(t *txn.Txn, id int64, registration *session.Registration) {
+	if registration != nil {
+		n.chores.expirer.track(id, registration)
+		n.connections.supersede(id)
+		if t.Kind == txn.Resume {
+			n.chores.expirer.grace.NoteResumed()
+		}
+	}
+	if t.Origin == n.cfg.ID {
+		n.opener.complete(t.Request, id, registration)
+	}
+}
+
+// Awaits implements fsm.Clients.
+func (n replies) Awaits(t *txn.Txn) bool { return n.connections.writer(t) != nil }
+
+// Changed implements fsm.Clients.
+func (n replies) Changed(effect *tree.Effect) {
+	n.chores.leases.Changed(n.sessions.state, effect)
+	if sent := n.connections.fire(effect); sent > 0 {
+		n.counts.events.Add(sent)
+	}
+}
+
+// Written implements fsm.Clients.
+func (n replies) Written(t *txn.Txn, reply sdk.Message) {
+	n.store.CountWrite()
+	n.spaceUse.Written(n.sessions.state, t, &reply)
+	n.chores.expirer.wrote(t.Session)
+	n.sessions.contention.Done(t.Session)
+	served := n.connections.writer(t)
+	if served == nil {
+		if _, own := n.connections.owners[t.Session]; own { // the client has left before the reply
+			n.sessions.audit.write(t, &reply)
+		}
+		return
+	}
+	n.memory.beforeReply(n.sessions.state.Tree)
+	state := n.sessions.state
+	if reply.Result.Refusal == nil {
+		reply.Result.Refusal = state.Accounts.Explain(state.Tree, t.Identities, keys.Blamed(&t.Op, reply.Result.Path), &reply.Result, reply.Code)
+	}
+	n.sessions.audit.write(t, &reply)
+	served.Applied(t.Seq, reply)
+	if t.Op.Kind == sdk.OpCloseSession {
+		served.End(fmt.Errorf("%w: its client closed it", sdk.ErrSessionClosed))
+	}
+}
+
+// Skipped implements fsm.Clients.
+func (n replies) Skipped(t *txn.Txn) {
+	served := n.connections.writer(t)
+	if changed := n.sessions.state.BrokenGuards(t); len(changed) > 0 {
+		n.sessions.contention.Skipped(t.Session, served != nil, changed)
+	}
+	if served != nil {
+		served.NotApplied(t.Seq)
+	}
+}
+
+// Ending implements fsm.Clients.
+func (n replies) Ending(id int64, expired bool) {
+	n.ends.session(id)
+	state, who := n.sessions.state, n.connections.takeOwner(id)
+	if expired {
+		n.counts.expired.Add(1)
+		n.chores.expirer.noteExpiry(id, state.Sessions.Get(id), who)
+	}
+	n.opener.plugins.Set(id, "", "")
+	n.chores.expirer.tracker.Forget(id)
+}
+
+// announcer proposes what the replicated state must know about this server, until it does. A record that is lost is proposed
+// again at the next tick.
+type announcer struct {
+	choreBase
+	address string // Config.Clients
+}
+
+func (a *announcer) announce() {
+	a.announceTerm()
+	a.announceAddress()
+}
+
+// announceTerm begins the epoch of this leader's term even if no client writes. After a restore, clients that have seen
+// newer data cannot connect before that.
+func (a *announcer) announceTerm() {
+	term := a.leadership.OwnTerm()
+	if term != 0 && !store.Get(a.store, func(s *fsm.State) bool { return s.InTerm(term) }) {
+		_ = a.proposer.TryInTerm(term, txn.Txn{Kind: txn.Continue})
+	}
+}
+
+// announceAddress tells the cluster where clients reach this server. A server without such an address withdraws the one that
+// it announced before: release 0.1.0 announced its listener when none was configured.
+func (a *announcer) announceAddress() {
+	if a.leadership.NotServing() == nil && store.Get(a.store, a.addressDiffers) {
+		_ = a.proposer.try(txn.Txn{Kind: txn.Announce, Clients: a.address})
+	}
+}
+
+func (a *announcer) addressDiffers(s *fsm.State) bool {
+	if !s.IsMember(a.id) {
+		return false
+	}
+	announced, ok := s.Roster.Announced(a.id)
+	if a.address == "" {
+		return ok && (announced != "" || s.Level.Has(feature.WithdrawnAddress))
+	}
+	return announced != a.address
+}
+
+var _ sdk.Syncer = (*Node)(nil)
+
+// Sync implements sdk.Syncer with raft's read index. Without a leader it waits until ctx ends or an outage begins.
+func (n *Node) Sync(ctx context.Context) error {
+	err := n.log.Sync(ctx)
+	if err != nil && err != ctx.Err() {
+		return fmt.Errorf("%w: %w", sdk.ErrNotServing, err)
+	}
+	return err
+}
+
+// newMark returns a record that differs from all others, and that every release ignores: the sync of no session.
+func newMark() []byte {
+	op := sdk.Op{Kind: sdk.OpSync, Path: fmt.Sprintf("/%x", rand.Uint64())}
+	return txn.Append(nil, &txn.Txn{Kind: txn.Write, Op: op})
+}
+
+// The leader has the data of all nodes compared from time to time. It puts a Compare into the log. Each node computes,
+// beside its work, a digest of its state as of that entry, and puts it into the log. When more than half of the voting
+// members have the same digest, a node with another one stops serving and copies the data of the leader
+// (replica.ErrStateDiffers).
+//
+// The digest has the tree, the sessions and the members, but not the feed, whose length each node may limit in another way.
+
+// comparer holds the last comparison. It is not replicated: a node that was restarted in between takes no part.
+type comparer struct {
+	choreBase
+	ctx       context.Context // ends the computation of a digest
+	digesting sync.WaitGroup  // that computation; none begins once the log is closed
+
+	// The lock of the state guards these.
+	index   uint64             // of the entry that asked for it; 0: none
+	digests map[string]uint64  // by the id of the member
+	cancel  context.CancelFunc // ends the computation of its digest; nil before the first
+}
+
+// compare asks for a comparison, on the leader.
+func (c *comparer) compare() {
+	if term := c.leadership.OwnTerm(); term != 0 && c.store.Level().Has(feature.Digests) && len(c.store.Members()) > 1 {
+		_ = c.proposer.TryInTerm(term, txn.Txn{Kind: txn.Compare}) // if it is lost, the next one does
+	}
+}
+
+// reset forgets the comparison, and ends the computation of its digest. No member would compare that digest, and on a slow
+// member the computations would pile up, each with an image of the state. The caller holds the state.
+func (c *comparer) reset() {
+	if c.cancel != nil {
+		c.cancel()
+	}
+	c.index, c.digests = 0, nil
+}
+
+// begin begins a comparison. A node that does not serve yet applies old entries, and computes nothing. The caller holds the
+// state.
+func (c *comparer) begin(index uint64) {
+	if index == c.index {
+		return // a second one in the same entry would compare another state under the same index
+	}
+	c.reset()
+	c.index, c.digests = index, make(map[string]uint64)
+	if c.leadership.NotServing() != nil {
+		return
+	}
+	image, err := c.store.CaptureForDigest()
+	if err != nil {
+		c.logger.Warn("this node takes no part in the comparison of the data", "error", err)
+		return
+	}
+	ctx, cancel := context.WithCancel(c.ctx)
+	c.cancel = cancel
+	c.digesting.Go(func() { c.tellDigest(ctx, index, image) })
+}
+
+// tellDigest computes the digest of an image and proposes it.
+func (c *comparer) tellDigest(ctx context.Context, index uint64, i *store.Snapshot) {
+	defer i.Release()
+	sum := sha256.New()
+	if _, err := i.WriteTo(untilDone{ctx, sum}); err != nil {
+		return // the node is being closed, or the next comparison has begun
+	}
+	t := txn.Txn{Kind: txn.Digest, Index: index, Sum: binary.BigEndian.Uint64(sum.Sum(nil))}
+	if err := c.proposer.try(t); err != nil {
+		c.logger.Debug("the digest of the data was not told", "error", err)
+	}
+}
+
+// untilDone is a writer that fails when ctx has ended.
+type untilDone struct {
+	ctx context.Context
+	io.Writer
+}
+
+// Write implements io.Writer.
+func (w untilDone) Write(p []byte) (int, error) {
+	if err := w.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return w.Writer.Write(p)
+}
+
+// receive notes the digest of a member. An error means that this node has another one than most voting members.
+func (c *comparer) receive(state *fsm.State, t *txn.Txn) error {
+	if t.Index != c.index {
+		return nil
+	}
+	c.digests[t.Origin] = t.Sum
+	own, known := c.digests[c.id]
+	voters, votes := 0, make(map[uint64]int)
+	for _, m := range state.Roster.Members() {
+		if m.Observer {
+			continue
+		}
+		voters++
+		if sum, told := c.digests[m.ID]; told {
+			votes[sum]++
+		}
+	}
+	for sum, count := range votes {
+		if 2*count > voters && known && own != sum {
+			return fmt.Errorf("%w as of entry %d of the log", replica.ErrStateDiffers, c.index)
+		}
+	}
+	switch {
+	case len(votes) == 1 && votes[t.Sum] == voters:
+		c.logger.Debug("all voting members have the same data", "entry", c.index)
+	case len(votes) > 1:
+		c.logger.Warn("members have different data: 'grove manual cluster' says what to do", "entry", c.index, "digests", fmt.Sprintf("%x", c.digests))
+	}
+	return nil
 }

@@ -2,15 +2,23 @@ package core
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -311,5 +319,417 @@ func TestReconfigurationIsCompareAndSet(t *testing.T) {
 			t.Errorf("to be left with a node that is not there: %v", m.Code)
 		}
 		c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/goes-on", ACL: sdk.OpenACL()})
+	})
+}
+
+// newVoter is a member that is to vote, in the form that ZooKeeper requires.
+func newVoter(id, address string) string {
+	return fmt.Sprintf("server.%s=%s:3888:participant;0.0.0.0:2181", id, address)
+}
+
+// votes reports, as a node has it, whether a member is there and whether it has a vote.
+func votes(t *testing.T, n *Node, id string) (there, votes bool) {
+	t.Helper()
+	s, err := n.Status(within(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range s.Members {
+		if m.ID == id {
+			return true, !m.Observer
+		}
+	}
+	return false, false
+}
+
+// bossAt opens a client that may change the members.
+func (c *testCluster) bossAt(i int) *client {
+	awaitLevel(c.t, c.nodes[i])
+	return openClient(c.t, c.nodes[i], sdk.Login{}).asBoss()
+}
+
+// A new voter that does not run is accepted as in ZooKeeper, and counts for no majority. It gets its vote when it runs, from
+// whoever leads by then, and nothing that was written is lost.
+func TestNewVoterComesLater(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		leader, followers := c.leader()
+		client := c.bossAt(followers[0])
+		n4, n5 := listen(t), listen(t)
+		for id, l := range map[string]net.Listener{"n4": n4, "n5": n5} {
+			client.must(sdk.Op{Kind: sdk.OpAddWatch, Path: fsm.MembersPath, Type: sdk.WatchPersistent})
+			client.events = nil
+			m := client.reconfig(newVoter(id, l.Addr().String()), "", -1)
+			if m.Code != sdk.OK || !strings.Contains(string(m.Result.Data), "="+l.Addr().String()+":3888:participant;0.0.0.0:2181") {
+				t.Fatalf("%s: %v %s", id, m.Code, m.Result.Data)
+			}
+			if client.must(sdk.Op{Kind: sdk.OpSync, Path: "/"}); len(client.events) != 1 {
+				t.Errorf("%s: the watch heard %v, and not one event", id, client.events)
+			}
+		}
+		if there, votes := votes(t, c.nodes[followers[0]], "n4"); !there || votes {
+			t.Errorf("n4 is a member: %v, and votes: %v", there, votes)
+		}
+		if m := client.reconfig(newVoter("n6", "127.0.0.1:1"), "", -1); m.Code != sdk.CodeNewConfigNoQuorum {
+			t.Errorf("three of six run: %v", m.Code)
+		}
+
+		c.stop(leader) // two of three are left, which would be no majority of five
+		c.leader()
+		client = c.bossAt(followers[1])
+		client.must(create("/a", "1"))
+		if m := client.reconfig("", c.list[leader].ID, -1); m.Code != sdk.CodeNewConfigNoQuorum {
+			t.Errorf("a voter is removed while two wait: %v", m.Code)
+		}
+		for id, l := range map[string]net.Listener{"n4": n4, "n5": n5} {
+			n := openQuiet(t, Config{ID: id, Join: []string{c.list[followers[0]].Addr}, Observer: true, PeerListener: l})
+			awaitServing(t, n)
+			await(t, id+" votes", func() bool { _, votes := votes(t, n, id); return votes })
+			if got := openClient(t, n, sdk.Login{}).must(get("/a")).Result.Data; string(got) != "1" {
+				t.Errorf("%s reads %q", id, got)
+			}
+			c.nodes = append(c.nodes, n)
+		}
+		if m := client.reconfig("", c.list[leader].ID, -1); m.Code != sdk.OK {
+			t.Errorf("the voter that is down is removed: %v", m.Code)
+		}
+		c.agree()
+	})
+}
+
+// A member that waits for its vote can be made an observer, moved and removed, and its state is in snapshots.
+func TestWaitingMemberIsChanged(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		_, followers := c.leader()
+		client := c.bossAt(followers[0])
+		for _, step := range []struct{ joining, leaving, want string }{
+			{newVoter("n4", "127.0.0.1:1"), "", "=127.0.0.1:1:3888:participant;"},
+			{newVoter("n4", "127.0.0.1:2"), "", "=127.0.0.1:2:3888:participant;"},
+			{strings.Replace(newVoter("n4", "127.0.0.1:2"), "participant", "observer", 1), "", "=127.0.0.1:2:3888:observer;"},
+			{newVoter("n4", "127.0.0.1:2"), "", "=127.0.0.1:2:3888:participant;"},
+			{"", "n4", ""},
+			{newVoter("n5", "127.0.0.1:3"), c.list[followers[1]].ID, "=127.0.0.1:3:3888:participant;"},
+			{"", "n5", ""},
+		} {
+			m := client.reconfig(step.joining, step.leaving, -1)
+			if text := string(m.Result.Data); m.Code != sdk.OK || !strings.Contains(text, step.want) || step.want == "" && strings.Contains(text, "server."+step.leaving[1:]) {
+				t.Errorf("%+v: %v %s", step, m.Code, text)
+			}
+			restored, err := readSnapshot(bytes.NewReader(capture(t, c.nodes[followers[0]])))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if waits := len(restored.Roster.Invited()) == 1; waits != strings.Contains(step.want, "participant") {
+				t.Errorf("%+v: the snapshot says that a member waits: %v", step, waits)
+			}
+		}
+	})
+}
+
+// A server that began as a cluster of its own keeps its data, and gets no vote.
+func TestOtherClusterGetsNoVote(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		other := openNode(t, Config{ID: "n4"})
+		openClient(t, other, sdk.Login{}).must(create("/mine", "1"))
+		if m := c.bossAt(0).reconfig(newVoter("n4", peerAddress(other)), "", -1); m.Code != sdk.OK {
+			t.Fatal(m.Code)
+		}
+		leader, _ := c.leader()
+		c.nodes[leader].reconfig.GiveVotesOnce(within(t))
+		var got sdk.MemberState
+		await(t, "n4 answers a survey in time", func() bool {
+			states := c.nodes[leader].MemberStates(within(t))
+			got = states[len(states)-1]
+			return strings.Contains(got.Problem, "it belongs to another cluster")
+		})
+		if !got.Observer || !got.Waits {
+			t.Errorf("n4 is %+v", got)
+		}
+		if got := openClient(t, other, sdk.Login{}).must(get("/mine")).Result.Data; string(got) != "1" {
+			t.Errorf("its data is %q", got)
+		}
+	})
+}
+
+// When the node dies that carries out a reconfiguration, the leader ends the hold, and clients see how far it has come.
+func TestHoldEnds(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}})
+		c := openClient(t, n, sdk.Login{}).asBoss()
+		awaitLevel(t, n)
+		for _, timeout := range []time.Duration{time.Millisecond, time.Hour} {
+			if err := n.proposer.Propose(t.Context(), txn.Txn{Kind: txn.Hold, Timeout: timeout.Milliseconds()}); err != nil {
+				t.Fatal(err)
+			}
+			await(t, "the list is held back", func() bool { return isHeld(n) })
+			id := fmt.Sprintf("n%d", timeout)
+			if _, err := n.log.AddObserver(t.Context(), cluster.Member{ID: id, Addr: id + ":1"}, 0); err != nil {
+				t.Fatal(err)
+			}
+			shown := func() bool { return strings.Contains(string(c.must(get(fsm.MembersPath)).Result.Data), id) }
+			if timeout == time.Hour {
+				if shown() {
+					t.Error("a step is shown before the reconfiguration has ended")
+				}
+				if err := n.proposer.Propose(t.Context(), txn.Txn{Kind: txn.Hold}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			await(t, "the step is shown", shown)
+			await(t, "the hold has ended", func() bool { return !isHeld(n) })
+		}
+	})
+}
+
+// When voters are replaced by others in one reconfiguration, a majority of the new voters has votes before the old ones
+// leave. Otherwise the crash of a single member could stop the cluster, and lose what was acknowledged.
+func TestReplacedVotersLeaveAMajority(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		leader, followers := c.leader()
+		client := c.bossAt(leader)
+		joining := make([]string, 2)
+		for i := range joining {
+			l, id := listen(t), fmt.Sprintf("n%d", i+4)
+			awaitServing(t, openQuiet(t, Config{ID: id, Join: []string{c.list[leader].Addr}, Observer: true, PeerListener: l}))
+			joining[i] = newVoter(id, l.Addr().String())
+		}
+		m := client.reconfig(strings.Join(joining, ","), c.list[followers[0]].ID+","+c.list[followers[1]].ID, -1)
+		s, err := c.nodes[leader].Status(within(t))
+		if m.Code != sdk.OK || err != nil {
+			t.Fatal(m.Code, err)
+		}
+		voters := 0
+		for _, m := range s.Members {
+			if !m.Observer {
+				voters++
+			}
+		}
+		if voters < 2 {
+			t.Errorf("%d of three new voters have votes after the reconfiguration: %+v", voters, s.Members)
+		}
+	})
+}
+
+// The leader gives votes while a reconfiguration is under way. The reconfiguration does not fail because of that.
+func TestVotesAreGivenDuringReconfiguration(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		leader, followers := c.leader()
+		client := c.bossAt(followers[0])
+		l := listen(t)
+		awaitServing(t, openQuiet(t, Config{ID: "n4", Join: []string{c.list[leader].Addr}, Observer: true, PeerListener: l}))
+		client.must(sdk.Op{Kind: sdk.OpReconfig, Members: &sdk.Reshape{Joining: "server.n5=127.0.0.1:1:observer", Version: -1}})
+		ctx, stop := context.WithCancel(t.Context())
+		var giving sync.WaitGroup
+		giving.Go(func() {
+			for ctx.Err() == nil {
+				c.nodes[leader].reconfig.GiveVotesOnce(ctx)
+				time.Sleep(10 * time.Microsecond) // less than a message takes
+			}
+		})
+		m := client.reconfig(newVoter("n4", l.Addr().String()), "n5", -1)
+		stop()
+		giving.Wait()
+		if _, votes := votes(t, c.nodes[leader], "n4"); m.Code != sdk.OK || !votes {
+			t.Errorf("%v; n4 votes: %v", m.Code, votes)
+		}
+	})
+}
+
+func isHeld(n *Node) bool {
+	return store.Get(n.store, func(s *fsm.State) bool { return s.HeldUntil != 0 })
+}
+
+// Who has the leader taken out, or the node that he talks to, has his answer; and on a node that stays his session goes on.
+func TestPartingIsAnswered(t *testing.T) {
+	for what, test := range map[string]struct{ asked, removed int }{ // 0: the leader
+		"the leader is asked to take itself out":         {0, 0},
+		"a follower is asked to take out the leader":     {1, 0},
+		"the leader is asked to take out two":            {0, 3},
+		"a follower is asked to take out both":           {1, 3},
+		"the leader is asked to take out its follower":   {0, 1},
+		"a follower is asked to take out another":        {2, 1},
+		"a follower is asked to take out itself, and is": {1, 1},
+	} {
+		t.Run(what, func(t *testing.T) {
+			simulate(t, func(t *testing.T) { part(t, test.asked, test.removed) })
+		})
+	}
+}
+
+func part(t *testing.T, asked, removed int) {
+	listeners, list := members(t, "n1", "n2", "n3", "n4", "n5")
+	cfg := Config{Members: list, Super: []sdk.Identity{boss}}
+	var nodes []*Node
+	for i, m := range list {
+		cfg.ID, cfg.PeerListener = m.ID, listeners[i]
+		nodes = append(nodes, openQuiet(t, cfg))
+	}
+	awaitNewCluster(t, nodes)
+	slices.SortFunc(nodes, func(a, b *Node) int { return int(b.leadership.ownTerm.Load()) - int(a.leadership.ownTerm.Load()) }) // the leader first
+	gone := []string{nodes[removed%3].cfg.ID}
+	if removed == 3 {
+		gone = append(gone, nodes[1].cfg.ID)
+	}
+	c := openClient(t, nodes[asked], sdk.Login{}).asBoss()
+	stays := !slices.Contains(gone, nodes[asked].cfg.ID)
+
+	m, err := c.try(sdk.Op{Kind: sdk.OpReconfig, Members: &sdk.Reshape{Leaving: strings.Join(gone, ","), Version: -1}})
+	if err != nil || m.Code != sdk.OK {
+		t.Fatalf("answered %v, %v", m.Code, err)
+	}
+	for _, id := range gone {
+		if strings.Contains(string(m.Result.Data), "server."+id+"=") {
+			t.Errorf("%s is gone, and the answer is %s", id, m.Result.Data)
+		}
+	}
+	if stays {
+		c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/goes-on", ACL: sdk.OpenACL()})
+		return
+	}
+	if _, err := c.Next(within(t), make([]sdk.Message, 1)); !errors.Is(err, sdk.ErrSessionClosed) {
+		t.Errorf("on a node that is outside the session ends with %v", err)
+	}
+}
+
+// Whose reconfiguration takes out the leader keeps his session while nobody leads, but not a moment longer, whoever led
+// when, and whether another one comes or not.
+func TestPartingIsOver(t *testing.T) {
+	for what, test := range map[string]struct {
+		seen uint64 // the term in which the leader was seen last: 5 is the one in which he is taken out
+		next uint64 // the term of the leader behind him; 0: there is none
+	}{
+		"he leads, and another follows him": {5, 6},
+		"he leads, and nobody follows him":  {5, 0},
+		"he led, and another does by now":   {4, 5},
+	} {
+		t.Run(what, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { partFrom(t, &hustings{t: t, term: test.seen, next: test.next}) })
+		})
+	}
+}
+
+// hustings is a log in which n2 leads, until he is taken out, for all that it knows.
+type hustings struct {
+	log
+	t    *testing.T
+	term uint64
+	next uint64 // term of the leader behind him
+	node *Node
+	kept *session.Served
+}
+
+func (h *hustings) Status() replica.Status {
+	return replica.Status{Leader: "n2", Term: h.term, MembersIndex: 1}
+}
+
+func (h *hustings) Trouble() replica.Trouble { return "" }
+
+// Remove takes away the leader, and brings the next one late.
+func (h *hustings) Remove(context.Context, string, uint64) (uint64, error) {
+	if h.node.leadership.LeaderTerm() == h.term {
+		machine{h.node}.Follow("", h.term)
+		time.Sleep(h.node.cfg.leaderWait() + time.Second) // the other clients are sent away
+		if h.kept.Ended() {
+			h.t.Error("it is not kept for its answer")
+		}
+		if h.next > 0 {
+			time.AfterFunc(time.Second, func() { machine{h.node}.Follow("n3", h.next) })
+		}
+	}
+	return 1, nil
+}
+
+func partFrom(t *testing.T, h *hustings) {
+	n := wired(t, Config{}, h)
+	go n.proposer.sender.Run(t.Context())
+	machine{n}.Members([]cluster.Member{{ID: "n1", Addr: "h1:1"}, {ID: "n2", Addr: "h2:1"}, {ID: "n3", Addr: "h3:1"}})
+	machine{n}.Follow("n2", 5)
+	h.node, h.kept = n, n.opener.serve(new(sdk.Login), sdk.SessionInfo{ID: 7}, 0)
+
+	if _, err := n.reconfig.Change(t.Context(), 7, &sdk.Reshape{Leaving: "n2", Version: -1}); err != nil {
+		t.Fatal(err)
+	}
+	if h.kept.Ended() != (h.next == 0) {
+		t.Errorf("ended when it is over: %v", h.kept.Ended())
+	}
+	machine{n}.Follow("", 7)
+	time.Sleep(n.cfg.leaderWait() + time.Second)
+	if !h.kept.Ended() {
+		t.Error("it is kept when the leader is lost much later")
+	}
+}
+
+// removeOwnServer has a client remove the one of three nodes that serves it: the leader for rank 0, otherwise a follower.
+func removeOwnServer(t *testing.T, rank int, leaveTime time.Duration) (removed *Node, c *client, line string) {
+	listeners, list := members(t, "n1", "n2", "n3")
+	var nodes []*Node
+	for i, m := range list {
+		nodes = append(nodes, openQuiet(t, Config{
+			ID: m.ID, Dir: t.TempDir(), Members: list, PeerListener: listeners[i], Super: []sdk.Identity{boss}, LeaveTime: leaveTime,
+		}))
+	}
+	awaitNewCluster(t, nodes)
+	slices.SortFunc(nodes, func(a, b *Node) int { return int(b.leadership.ownTerm.Load()) - int(a.leadership.ownTerm.Load()) })
+	removed = nodes[rank]
+	c = openClient(t, removed, sdk.Login{}).asBoss()
+	if m := c.reconfig("", removed.cfg.ID, -1); m.Code != sdk.OK {
+		t.Fatal(m.Code)
+	}
+	return removed, c, "server." + removed.cfg.ID + "=" + removed.cfg.PeerListener.Addr().String() + ":participant"
+}
+
+// A removed node opens no session. Its clients continue to write, and can add it again.
+func TestRemovedNodeServesItsSessions(t *testing.T) {
+	for rank, role := range []string{"leader", "follower"} {
+		t.Run(role, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				n, c, line := removeOwnServer(t, rank, time.Hour)
+				c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/after", ACL: sdk.OpenACL()})
+				if _, err := n.Open(within(t), sdk.Login{}); !errors.Is(err, sdk.ErrNotServing) {
+					t.Errorf("a new session: %v", err)
+				}
+				if s, _ := n.Status(t.Context()); s.Serving || !strings.Contains(s.Why, "was removed") {
+					t.Errorf("serving: %v, because %q", s.Serving, s.Why)
+				}
+				if m := c.reconfig(line, "", -1); m.Code != sdk.OK {
+					t.Fatalf("added again: %v", m.Code)
+				}
+				openClient(t, n, sdk.Login{}).must(sdk.Op{Kind: sdk.OpGetData, Path: "/after"})
+			})
+		})
+	}
+}
+
+func TestRemovedNodeEndsItsSessionsAfterLeaveTime(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n, _, _ := removeOwnServer(t, 1, 50*time.Millisecond)
+		await(t, "the sessions have ended", func() bool {
+			return n.leadership.NotServing() != nil && !slices.ContainsFunc(n.connections.list(), func(s *session.Served) bool { return !s.Ended() })
+		})
+	})
+}
+
+// dyingLeader is a log whose leader dies while it removes a member.
+type dyingLeader struct{ hustings }
+
+func (*dyingLeader) Remove(context.Context, string, uint64) (uint64, error) {
+	return 0, replica.ErrNoLeader
+}
+
+// The removal may have taken effect, so its client loses the connection and gets no refusal.
+func TestRemovalWithAnUnknownOutcome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := wired(t, Config{}, new(dyingLeader))
+		machine{n}.Members([]cluster.Member{{ID: "n1", Addr: "h1:1"}, {ID: "n2", Addr: "h2:1"}, {ID: "n3", Addr: "h3:1"}})
+		machine{n}.Follow("n2", 5)
+		served := n.opener.serve(new(sdk.Login), sdk.SessionInfo{ID: 7}, 0)
+		_, err := n.reconfig.Change(t.Context(), 7, &sdk.Reshape{Leaving: "n3", Version: -1})
+		if !errors.Is(err, replica.ErrNoLeader) || !served.Ended() {
+			t.Errorf("the removal gives %v; the connection has ended: %v", err, served.Ended())
+		}
 	})
 }

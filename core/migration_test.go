@@ -1,17 +1,23 @@
 package core
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/migrate"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -448,4 +454,304 @@ func TestMigrationNeedsDiskSpace(t *testing.T) {
 			return link != nil && strings.Contains(link.Problem, "disk space")
 		})
 	})
+}
+
+// follow appends a transaction to the ensemble.
+func (e *fakeEnsemble) follow(op sdk.Op) (zxid int64) {
+	e.change(func() {
+		zxid = e.first + int64(len(e.log)) + 1
+		e.log = append(e.log, txn.Followed{Zxid: zxid, Time: 1, Session: foreignSession, Ops: []sdk.Op{op}})
+	})
+	return zxid
+}
+
+// A cluster that follows an ensemble marks private changes, and the marks survive a restart. After the migration a wrong
+// clock does not shorten the change log.
+func TestFeedOfAMigration(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		e, clock := newFakeEnsemble(1), new(wallClock)
+		n := openNode(t, Config{ID: "n1", Ensemble: e, Now: clock.now})
+		awaitLevel(t, n)
+		if r := step(t, n, MigrationRequest{Do: "start", From: "zk1:2888"}); r.Error != "" {
+			t.Fatal(r.Error)
+		}
+		await(t, "the cluster follows", func() bool { return n.store.Migration().Phase == fsm.PhaseFollowing })
+		e.follow(sdk.Op{Kind: sdk.OpCreate, Path: "/opened", Data: []byte("hidden"), ACL: private, Version: -1})
+		e.follow(sdk.Op{Kind: sdk.OpSetACL, Path: "/opened", ACL: sdk.OpenACL(), Version: 1})
+		last := e.follow(sdk.Op{Kind: sdk.OpSetData, Path: "/opened", Data: []byte("shown"), Version: 1})
+		await(t, "the cluster has all transactions", func() bool { return n.store.Zxid() == last })
+		if err := (machine{n}).Restore(bytes.NewReader(capture(t, n))); err != nil {
+			t.Fatal(err)
+		}
+		all := make([]sdk.Transaction, 9)
+		n.sessions.lock.RLock()
+		count, err := n.sessions.state.Feed.After(e.first, all)
+		n.sessions.lock.RUnlock()
+		if err != nil || count != 3 || !all[0].Changes[0].Private || all[2].Changes[0].Private {
+			t.Errorf("after a restart the change log has %+v, %v", all[:count], err)
+		}
+
+		e.create("/last")
+		await(t, "the cluster follows again", func() bool { return nodes{n.store}.Get("/last").Present })
+		if r := step(t, n, MigrationRequest{Do: "start", From: "zk1:2888"}); r.Error != "" { // a copy without a restart after it
+			t.Fatal(r.Error)
+		}
+		await(t, "the cluster has another copy", func() bool { return n.store.Migration().Phase == fsm.PhaseFollowing })
+		e.change(func() { e.stopped = true })
+		if r := step(t, n, MigrationRequest{Do: "finish"}); r.Error != "" {
+			t.Fatal(r.Error)
+		}
+		c := openClient(t, n, sdk.Login{})
+		first := c.must(create("/first", "")).Zxid
+		clock.set(year)
+		c.must(create("/second", ""))
+		if _, err := n.Follow(t.Context(), sdk.Following{From: first - 1}); err != nil {
+			t.Errorf("the change log has lost its beginning: %v", err)
+		}
+	})
+}
+
+// A cluster that could not take over what the ensemble has accepted does not serve clients without it, unless it is forced.
+func TestMigrationLacksWrites(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		e := newFakeEnsemble(1)
+		n := openNode(t, Config{ID: "n1", Ensemble: e})
+		awaitLevel(t, n)
+		if r := step(t, n, MigrationRequest{Do: "start", From: "zk1:2888"}); r.Error != "" {
+			t.Fatal(r.Error)
+		}
+		await(t, "the cluster follows", func() bool { return n.store.Migration().Phase == fsm.PhaseFollowing })
+		lacks := func() bool { return step(t, n, MigrationRequest{Do: "status"}).Link.Lacks != "" }
+		e.change(func() { e.broken = migrate.ErrNoSpace })
+		await(t, "the cluster lacks writes", lacks)
+		e.change(func() { e.broken = nil })
+		await(t, "the cluster has got them", func() bool { return !lacks() })
+		e.change(func() { e.broken = migrate.ErrNoSpace })
+		await(t, "the cluster lacks writes again", lacks)
+		e.change(func() { e.stopped = true })
+		if r := step(t, n, MigrationRequest{Do: "finish"}); !strings.Contains(r.Error, "lacks writes") || r.Phase != "following" {
+			t.Errorf("the cluster takes over without some writes: %+v", r)
+		}
+		if r := step(t, n, MigrationRequest{Do: "finish", Force: true}); r.Error != "" || r.Phase != "serving" {
+			t.Errorf("forced: %+v", r)
+		}
+	})
+}
+
+// A session gets another password when its client comes back. If the client is not told, because the request is lost behind
+// that, the old password still counts.
+func TestUntoldPassword(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		awaitLevel(t, n)
+		n.sessions.lock.Lock()
+		n.sessions.state.Migration.Phase = fsm.PhaseServing
+		n.sessions.lock.Unlock()
+		c := openClient(t, n, sdk.Login{})
+		c.must(create("/a", ""))
+		n.sessions.lock.Lock()
+		n.sessions.state.Migration.Phase = fsm.PhaseClosed
+		n.sessions.lock.Unlock()
+		info := c.Info()
+		login := sdk.Login{SessionID: info.ID, Password: info.Password[:]}
+		n.opener.replacePassword(login.SessionID)
+		opens := func() bool {
+			n.sessions.lock.RLock()
+			defer n.sessions.lock.RUnlock()
+			return n.sessions.state.Sessions.Get(login.SessionID).Opens(n.sessions.state.CurrentPassword(login.SessionID, login.Password))
+		}
+		await(t, "the session has another password", func() bool {
+			n.sessions.lock.RLock()
+			defer n.sessions.lock.RUnlock()
+			return len(maps.Collect(n.sessions.state.RenewedSessions())) == 1
+		})
+		n.opener.confirmPasswords()
+		c.must(set("/a", "")) // comes behind the confirmation, if there is one
+		if !opens() {
+			t.Fatal("the client does not get back into its session")
+		}
+		told := openClient(t, n, login)
+		told.must(set("/a", ""))
+		await(t, "the old password does not count any more", func() bool { return !opens() })
+	})
+}
+
+// following returns a node that has a copy of an ensemble.
+func following(t *testing.T, e Ensemble) *Node {
+	t.Helper()
+	n := openNode(t, Config{ID: "n1", Ensemble: e})
+	awaitLevel(t, n)
+	if r := step(t, n, MigrationRequest{Do: "start", From: "zk1:2888"}); r.Error != "" {
+		t.Fatal(r.Error)
+	}
+	await(t, "the cluster follows", func() bool { return n.store.Migration().Phase == fsm.PhaseFollowing })
+	return n
+}
+
+// Ephemeral nodes without a session go, whether the copy has them or a transaction makes them.
+func TestMigrationDeletesOrphans(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const lost = foreignSession + 9
+		e := newFakeEnsemble(0)
+		for _, path := range []string{"/copied", "/again"} {
+			e.nodes = append(e.nodes, txn.ForeignNode{Path: path, ACL: sdk.OpenACL(), Stat: sdk.Stat{Czxid: foreignEpoch + 4, EphemeralOwner: lost}})
+		}
+		n := following(t, e)
+		e.create("/again") // the ensemble has deleted the first one at an election
+		e.change(func() {
+			late := sdk.Op{Kind: sdk.OpCreate, Path: "/late", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL(), Version: -1}
+			e.log = append(e.log, txn.Followed{Zxid: e.first + 2, Time: 1, Session: lost, Ops: []sdk.Op{late}})
+			e.stopped = true
+		})
+		await(t, "the ensemble has stopped", func() bool { return n.store.Migration().Phase == fsm.PhaseStopped })
+		if r := step(t, n, MigrationRequest{Do: "finish"}); r.Error != "" {
+			t.Fatal(r.Error)
+		}
+		for path, want := range map[string]bool{"/copied": false, "/late": false, "/again": true, "/mine": true} {
+			if got := (nodes{n.store}).Get(path).Present; got != want {
+				t.Errorf("%s exists: %v", path, got)
+			}
+		}
+	})
+}
+
+// vanishing is an ensemble whose machines do not answer after it has stopped.
+type vanishing struct {
+	*fakeEnsemble
+	abrupt atomic.Bool // the connection ends without a sign that the leader has sent everything
+}
+
+func (v *vanishing) Observe(ctx context.Context, from string, zxid int64, to Copier) error {
+	return v.fakeEnsemble.Observe(ctx, from, zxid, unsure{to.(VoterCopier), v})
+}
+
+func (v *vanishing) CheckStopped(_ context.Context, _, _ string, confirmed []string) error {
+	if len(confirmed) == 0 {
+		return errors.New("zk1 cannot be reached")
+	}
+	return nil
+}
+
+// unsure turns Stopped into StoppedIf.
+type unsure struct {
+	VoterCopier
+	ensemble *vanishing
+}
+
+func (u unsure) Stopped() error {
+	if u.ensemble.abrupt.Load() {
+		return nil
+	}
+	return u.StoppedIf([]string{"zk1", "zk2"})
+}
+
+// The operator can confirm that unreachable servers have stopped. That does not excuse writes that may be missing.
+func TestFinishWithConfirmedServers(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		e := &vanishing{fakeEnsemble: newFakeEnsemble(1)}
+		n := following(t, e)
+		finish := func(hosts string) MigrationReply { return step(t, n, MigrationRequest{Do: "finish", Stopped: hosts}) }
+		connected := func() bool { return step(t, n, MigrationRequest{Do: "status"}).Link.Leader != "" }
+		restartAndStop := func(abrupt bool) {
+			e.change(func() { e.stopped = false })
+			await(t, "the cluster follows", connected)
+			e.abrupt.Store(abrupt)
+			e.create("/last")
+			e.change(func() { e.stopped = true })
+			await(t, "the connection has ended, and its records are applied", func() bool {
+				link := step(t, n, MigrationRequest{Do: "status"}).Link
+				return link.Leader == "" && n.store.Migration().Next >= link.Place
+			})
+		}
+		restartAndStop(false)
+		if r := finish(""); r.Error != "zk1 cannot be reached" {
+			t.Errorf("%+v", r)
+		}
+		if r := finish("zk2"); !strings.HasSuffix(r.Error, "add --stopped zk1,zk2") {
+			t.Errorf("%+v", r)
+		}
+		restartAndStop(true)
+		if r := finish("zk1,zk2"); !r.Lacks {
+			t.Errorf("the end of an earlier connection counts: %+v", r)
+		}
+		restartAndStop(false)
+		if r := finish("zk1,zk2"); r.Error != "" || r.Phase != "serving" || !(nodes{n.store}).Get("/last").Present {
+			t.Errorf("%+v", r)
+		}
+	})
+}
+
+// TestImportedState has a cluster begin with what the files of a ZooKeeper server contain. Its client goes on with its
+// session, and times are those of now.
+func TestImportedState(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const owner, last = 0x1000000000000a1, 0x500000007
+		hourAgo := time.Now().Add(-time.Hour).UnixMilli()
+		state := NewImported(last - 1)
+		node := func(path string, ttl, session int64) {
+			t.Helper()
+			stat := sdk.Stat{Czxid: 5, Mzxid: 5, Pzxid: 5, Ctime: hourAgo, Mtime: hourAgo, EphemeralOwner: session}
+			if err := state.Node(&txn.ForeignNode{Path: path, ACL: sdk.OpenACL(), TTL: ttl, Stat: stat}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := state.Session(txn.ForeignSession{ID: owner, Timeout: 30000}); err != nil {
+			t.Fatal(err)
+		}
+		node("/", 0, 0)
+		node("/lock", 0, owner)
+		node("/day", 24*time.Hour.Milliseconds(), 0)
+		made := sdk.Op{Kind: sdk.OpCreate, Path: "/late", ACL: sdk.OpenACL(), Version: -1}
+		if err := state.Transaction(&txn.Followed{Zxid: last, Time: hourAgo + 5, Ops: []sdk.Op{made}}); err != nil {
+			t.Fatal(err)
+		}
+		var snapshot bytes.Buffer
+		if _, err := state.WriteTo(&snapshot); err != nil {
+			t.Fatal(err)
+		}
+		dir := t.TempDir()
+		backup := disk.Backup{Snapshot: &snapshot, Index: 1, Term: 1, Name: "x", Entries: func(func(disk.Stored, error) bool) {}}
+		if err := disk.Create(dir, []cluster.Member{{ID: "n1", Addr: "127.0.0.1:1"}}, backup); err != nil {
+			t.Fatal(err)
+		}
+
+		n := openQuiet(t, Config{ID: "n1", Dir: dir, PeerListener: listen(t), Sweep: 10 * time.Millisecond})
+		awaitServing(t, n)
+		password := sdk.DerivedPassword(owner)
+		openClient(t, n, sdk.Login{SessionID: owner, Password: password[:], LastZxid: last})
+		const elected = 0x600000000 // clients have seen this zxid if the ensemble had another leader before it stopped
+		c := openClient(t, n, sdk.Login{SessionID: owner, Password: password[:], LastZxid: elected})
+		if c.Info().ID != owner {
+			t.Errorf("the session is %#x", c.Info().ID)
+		}
+		if lock := c.must(get("/lock")); lock.Result.Stat.EphemeralOwner != owner || lock.Result.Stat.Ctime != hourAgo {
+			t.Errorf("/lock has %+v", lock.Result.Stat)
+		}
+		c.must(create("/now", ""))
+		now := c.must(get("/now")).Result.Stat
+		if late := time.Since(time.UnixMilli(now.Ctime)).Abs(); late > time.Minute || now.Czxid <= last {
+			t.Errorf("/now has %+v", now)
+		}
+		c.must(sdk.Op{Kind: sdk.OpCreateTTL, Path: "/soon", Mode: sdk.ModeTTL, TTL: 1, ACL: sdk.OpenACL()})
+		await(t, "the node with a short time to live goes", func() bool { return c.ask(get("/soon")).Code == sdk.CodeNoNode })
+		c.must(get("/day"))
+	})
+}
+
+// TestMissingACL refuses a state in which nobody has said who may use a node.
+func TestMissingACL(t *testing.T) {
+	state := NewImported(5)
+	if err := state.Node(&txn.ForeignNode{Path: "/a"}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := state.WriteTo(new(bytes.Buffer)); err == nil || err.Error() != "the ACL of the node /a is missing" {
+		t.Error(err)
+	}
+	setACL := sdk.Op{Kind: sdk.OpSetACL, Path: "/a", ACL: sdk.OpenACL(), Version: 1}
+	if err := state.Transaction(&txn.Followed{Zxid: 6, Ops: []sdk.Op{setACL}}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := state.WriteTo(new(bytes.Buffer)); err != nil {
+		t.Error(err)
+	}
 }

@@ -5,8 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,12 +26,14 @@ import (
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/lease"
+	"github.com/grove-coordination/grove/core/internal/leasetime"
 	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/internal/reconfig"
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/internal/revisions"
 	"github.com/grove-coordination/grove/core/internal/scheduler"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/internal/timescale"
 	"github.com/grove-coordination/grove/core/replica"
@@ -220,4 +226,175 @@ func (n *Node) Close() error {
 	n.backups.Close()
 	n.door.Close()
 	return errors.Join(err, n.dir.close())
+}
+
+// dataDir is the node's data folder, which this process has locked.
+type dataDir struct {
+	path string
+	lock io.Closer
+}
+
+// openDataDir makes the folder when it is missing, locks it, and checks that it belongs to this node.
+func openDataDir(path, id string) (*dataDir, error) {
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return nil, fmt.Errorf("data folder: %w", err)
+	}
+	lock, err := disk.Lock(path, os.O_CREATE)
+	if errors.Is(err, disk.ErrLocked) {
+		return nil, fmt.Errorf("data folder %s is held by another process: stop it, or set another data.dir", path)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("data folder: %w", err)
+	}
+	d := &dataDir{path: path, lock: lock}
+	if err := d.claim(id); err != nil {
+		return nil, errors.Join(err, d.close())
+	}
+	return d, nil
+}
+
+// claim writes the node's id into a new folder, or compares it with the one there.
+func (d *dataDir) claim(id string) error {
+	name := filepath.Join(d.path, "node.id")
+	have, err := os.ReadFile(name)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		if err := disk.WriteFile(name, id+"\n"); err != nil {
+			return fmt.Errorf("data folder: %w", err)
+		}
+	case err != nil:
+		return fmt.Errorf("data folder: %w", err)
+	case strings.TrimSpace(string(have)) != id && !disk.HasLogOf(d.path, id):
+		return fmt.Errorf("data folder %s belongs to node %q, and this is node %q: correct node.id or data.dir",
+			d.path, strings.TrimSpace(string(have)), id)
+	}
+	return nil
+}
+
+// close unlocks the folder; the kernel does the same when the process ends.
+func (d *dataDir) close() error { return d.lock.Close() }
+
+// chores runs the work that a server does at intervals, all on one goroutine.
+type chores struct {
+	cfg       *Config
+	expirer   *expirer
+	announcer *announcer
+	sweeper   *sweeper
+	trimmer   *trimmer
+	reserver  *reserver
+	comparer  *comparer
+	claims    *claims
+	tokens    *tokenReporter
+	leases    *leasetime.Timer
+	lapsed    signal              // its last record is applied
+	eachTick  func(now time.Time) // the chores of the other parts
+	nudged    signal              // the server has a new leader, so the announcer need not wait for the tick
+}
+
+// choreBase holds what every chore uses: it reads the state and proposes records, mostly on the leader.
+type choreBase struct {
+	id         string // of this server
+	store      *store.Store
+	leadership *leadership
+	proposer   *proposer
+	logger     *slog.Logger
+}
+
+// signal is a channel of capacity one that wakes a goroutine.
+type signal chan struct{}
+
+// send wakes the goroutine, and does not wait.
+func (s signal) send() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// soonSweep is how often the leader looks through the nodes with a time to live, and the leases.
+const soonSweep = 250 * time.Millisecond
+
+// run does the chores until ctx ends. If a tick comes late, because the process or the machine stood still, no client could
+// be heard meanwhile, so run moves the deadlines of all sessions by that time.
+func (c *chores) run(ctx context.Context) {
+	// With sleep.ToNext, each report of sessions would come just after a tick, and the sessions would expire a tick later.
+	ticker := time.NewTicker(c.cfg.Tick)
+	defer ticker.Stop()
+	sweep := time.NewTicker(c.cfg.Sweep)
+	defer sweep.Stop()
+	soonInterval := min(c.cfg.Sweep, soonSweep)
+	soon := time.NewTimer(sleep.ToNext(soonInterval))
+	defer soon.Stop()
+	compare := time.NewTicker(max(c.cfg.Compare, time.Millisecond))
+	defer compare.Stop()
+	if c.cfg.Compare < 0 {
+		compare.Stop()
+	}
+	for last := time.Now(); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.nudged:
+			c.announcer.announce()
+		case <-c.claims.added:
+			c.claims.proposeFresh()
+		case <-sweep.C:
+			c.sweeper.sweep()
+		case <-compare.C:
+			c.comparer.compare()
+		case <-soon.C:
+			soon.Reset(sleep.ToNext(soonInterval))
+			c.leases.Decide()
+			c.sweeper.sweepSoon()
+			c.trimmer.trim()
+			c.reserver.update()
+			c.tokens.report()
+		case <-c.lapsed:
+			c.leases.Decide()
+		case <-c.sweeper.more:
+			c.sweeper.sweepOn(c.sweeper.now())
+		case <-ticker.C:
+			now := time.Now()
+			if late := now.Sub(last) - c.cfg.Tick; late > c.cfg.Tick {
+				c.expirer.tracker.Shift(late)
+			}
+			last = now
+			c.expirer.expire()
+			c.expirer.logExpiries()
+			c.announcer.announce()
+			c.claims.tick()
+			c.eachTick(now)
+		}
+	}
+}
+
+// change tells any number of goroutines that something has changed.
+type change struct {
+	mu   sync.Mutex
+	next chan struct{}
+}
+
+// wait returns a channel that is closed with the next change.
+func (c *change) wait() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.next == nil {
+		c.next = make(chan struct{})
+	}
+	return c.next
+}
+
+func (c *change) signal() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.next != nil {
+		close(c.next)
+		c.next = nil
+	}
+}
+
+// Link opens a connection to Config.Link of another member, through the port between the members and with its TLS. It is an
+// error if the id is not that of a member. A member that takes no links closes the connection.
+func (n *Node) Link(ctx context.Context, member string) (net.Conn, error) {
+	return n.log.Link(ctx, member)
 }

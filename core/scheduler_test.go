@@ -493,3 +493,265 @@ func TestSpaceThatUsesAllMembersGainsNothingAmongManySpaces(t *testing.T) {
 		})
 	}
 }
+
+// On each kind of slow disk, a busy space keeps most of its rate, and a quiet one beside it waits for two short entries.
+// limits.md promises the 70 %.
+func TestSchedulerFindsTheRateOfTheLog(t *testing.T) {
+	for name, test := range map[string]struct {
+		disk   diskSpeed
+		flood  writeLoad
+		settle time.Duration
+		most   time.Duration // for a write of the quiet space
+	}{
+		"slow syncs":   {diskSpeed{100 * time.Millisecond, 0}, writeLoad{"loud", nil, 4, 200, set("/loud", "x")}, 12 * time.Second, 250 * time.Millisecond},
+		"slow bytes":   {diskSpeed{time.Millisecond, 2 * time.Microsecond}, writeLoad{"loud", nil, 4, 200, set("/loud", "x")}, time.Second, 20 * time.Millisecond},
+		"1 KiB values": {diskSpeed{time.Millisecond, 300}, writeLoad{"loud", nil, 4, 100, setSized("/loud", 1<<10)}, time.Second, 20 * time.Millisecond},
+		"large values": {diskSpeed{time.Millisecond, 100}, writeLoad{"loud", nil, 16, 1, setSized("/loud", 128<<10)}, time.Second, 20 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				c := openSharedClusterOn(t, test.disk, autoRate, "n1")
+				c.addSpace("quiet", 1)
+				c.addSpace("loud", 1)
+				quiet, write := c.login("quiet", 0, 0), set("/quiet", "x")
+				replies, _ := c.start(test.flood)
+				letPass(time.Second)
+				replies[0].Store(0)
+				letPass(time.Second)
+				alone := float64(replies[0].Load())
+				for start := time.Now(); time.Since(start) < test.settle; {
+					quiet.meanWrite(write)
+				}
+				replies[0].Store(0)
+				start := time.Now()
+				took := quiet.meanWrite(write)
+				beside := float64(replies[0].Load()) / time.Since(start).Seconds()
+				t.Logf("the flood makes %.0f writes a second alone, and %.0f beside a write of %v", alone, beside, took)
+				if beside < 0.7*alone || took > test.most {
+					t.Error("one of them is too slow")
+				}
+			})
+		})
+	}
+}
+
+// The window of each team has room for a write or two.
+func TestTwentyBusySpacesGetTheirWeights(t *testing.T) {
+	for _, ids := range [][]string{{"n1"}, {"n1", "n2", "n3"}} {
+		simulate(t, func(t *testing.T) {
+			c := openSharedCluster(t, autoRate, ids...)
+			loads := make([]writeLoad, 20)
+			for i := range loads {
+				space := fmt.Sprint("team", i)
+				c.addSpace(space, int64(1+i%4))
+				loads[i] = writeLoad{space, []int{0, 1, 2}[:len(ids)], 3 + i%3*9, 8, set("/"+space, "x")}
+			}
+			rates := c.rates(time.Second, loads...)
+			for i := range rates {
+				rates[i] /= float64(1 + i%4)
+			}
+			checkNear(t, fmt.Sprint("on ", ids, " the most for one weight : the least"), slices.Max(rates)/slices.Min(rates), 1)
+		})
+	}
+}
+
+// The session that the scheduler wakes first does not take the whole window.
+func TestPipelinesOfOnePartyWriteEqually(t *testing.T) {
+	for name, single := range map[string]string{"beside another space": "b", "beside a single writer of their space": "a"} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				c := openSharedCluster(t, autoRate, "n1")
+				c.addSpace("a", 1)
+				c.addSpace("b", 1)
+				pipeline := writeLoad{"a", nil, 1, 200, set("/a", "x")}
+				rates := c.rates(time.Second, pipeline, pipeline, pipeline, writeLoad{single, nil, 1, 1, set("/"+single, "x")})
+				checkNear(t, "the fastest : the slowest", slices.Max(rates[:3])/slices.Min(rates[:3]), 1)
+				if t.Logf("%.0f", rates); rates[3] < 50 {
+					t.Error("the single writer waits behind long pipelines")
+				}
+			})
+		})
+	}
+}
+
+// An operator's rate holds for the pipelines of each member, and single writes do not count.
+func TestRateLimitsPipelinesBesideSingleWrites(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const rate = testShareRate
+		c := openSharedCluster(t, rate, "n1", "n2")
+		c.addSpace("a", 1)
+		write := set("/a", "x")
+		rates := c.rates(time.Second, writeLoad{"a", []int{0}, 2, 200, write}, writeLoad{"a", []int{1}, 20, 20, write}, writeLoad{"a", nil, 1, 1, write})
+		checkNear(t, "pipelined at one member", rates[0], rate)
+		checkNear(t, "pipelined at the other", rates[1], rate)
+	})
+}
+
+// A bulk load of large values yields to one single write, and then runs at full speed again. Its own writes, of which it has
+// only one in the log meanwhile, are no single ones.
+func TestBulkLoadRecoversFromASingleWrite(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openSharedClusterOn(t, diskSpeed{10 * time.Millisecond, 0}, testShareRate, "n1")
+		c.addSpace("a", 1)
+		replies, _ := c.start(writeLoad{"a", nil, 1, 4, setSized("/a", 16<<10)})
+		measure := func() float64 {
+			letPass(time.Second)
+			replies[0].Store(0)
+			letPass(time.Second)
+			return float64(replies[0].Load())
+		}
+		alone := measure()
+		c.login("a", 0, 0).must(set("/a", "x"))
+		checkNear(t, "after a single write", measure(), testShareRate/32)
+		letPass(time.Second)
+		if again := measure(); again < alone/2 { // the rate depends on whether its writes share an entry
+			t.Errorf("alone again, it makes %.0f of %.0f writes", again, alone)
+		}
+	})
+}
+
+// The disk becomes four times as slow. The window does not stay small until later probes.
+func TestWindowFollowsASlowerLog(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openSharedClusterOn(t, diskSpeed{10 * time.Millisecond, 0}, autoRate, "n1")
+		c.addSpace("a", 1)
+		c.addSpace("b", 1)
+		replies, _ := c.start(writeLoad{"a", nil, 2, 60, set("/a", "x")}, writeLoad{"b", nil, 1, 1, set("/b", "x")})
+		letPass(time.Second)
+		c.disks[0].Slow(30 * time.Millisecond)
+		letPass(5 * time.Second)
+		replies[0].Store(0)
+		letPass(time.Second)
+		if got := replies[0].Load(); got < 1000 {
+			t.Errorf("%d writes a second, as with the smallest window", got)
+		}
+	})
+}
+
+// One team has opened the window. Twenty others follow, and each alone would fit into it.
+func TestManyModestSpacesDivideAnOpenWindow(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openSharedClusterOn(t, diskSpeed{10 * time.Millisecond, 200}, autoRate, "n1")
+		loads := make([]writeLoad, 20)
+		for i := range loads {
+			space := fmt.Sprint("team", i)
+			c.addSpace(space, int64(1+i%2))
+			loads[i] = writeLoad{space, nil, 1, 120, set("/"+space, "x")}
+		}
+		c.rates(time.Second, writeLoad{"team0", nil, 1, 400, set("/team0", "x")}, writeLoad{"team1", nil, 1, 1, set("/team1", "x")})
+		letPass(time.Second)
+		rates := c.rates(time.Second, loads...)
+		checkNear(t, "weight 2 : weight 1", rates[1]/rates[0], 2)
+	})
+}
+
+// submitAll submits operations, and does not wait for their replies.
+func (c *client) submitAll(ops ...sdk.Op) {
+	c.t.Helper()
+	for i := range ops {
+		if err := c.Submit(within(c.t), uint64(100+i), &ops[i]); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
+
+// openRivals returns a cluster in which the spaces "a" and "b" compete.
+func openRivals(t *testing.T, rate int, weightOfB int64) *sharedCluster {
+	c := openSharedCluster(t, rate, "n1")
+	c.addSpace("a", 1)
+	c.addSpace("b", weightOfB)
+	c.login("b", 0, 0).must(set("/b", "x"))
+	c.login("a", 0, 0).must(set("/a", "x"))
+	return c
+}
+
+// No flood of one team, or of a stranger, holds up the syncs and lease grants of others.
+func TestSyncsAndGrantsPassAFlood(t *testing.T) {
+	refused := multiOf(slices.Repeat([]sdk.Op{remove("/b/x")}, 500)...)
+	for name, flood := range map[string]writeLoad{
+		"a team's refused multis":     {"a", nil, 4, 1, refused},
+		"a stranger's refused multis": {"", nil, 4, 1, refused},
+		"a team's writes outside":     {"a", nil, 4, 1, multiOf(slices.Repeat([]sdk.Op{remove("/x")}, 500)...)},
+		"a team's syncs":              {"a", nil, 100, 1, sdk.Op{Kind: sdk.OpSync, Path: "/"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				c := openRivals(t, 200, 1)
+				c.start(flood)
+				letPass(time.Second)
+				for _, account := range []string{"b", ""} {
+					other := c.login(account, 0, 0)
+					for _, op := range []sdk.Op{{Kind: sdk.OpSync, Path: "/"}, {Kind: sdk.OpGrantLease, TTL: 60_000, ACL: sdk.OpenACL()}} {
+						start := time.Now()
+						if other.must(op); time.Since(start) > 100*time.Millisecond {
+							t.Errorf("%v of %q has taken %v", op.Kind, account, time.Since(start))
+						}
+					}
+				}
+			})
+		})
+	}
+}
+
+// A team pays for its refused writes in its own space. Who only reads a space cannot spend its share.
+func TestWhoPaysForARefusedWrite(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openRivals(t, testShareRate, 1)
+		grants := []access.Grant{{Path: "/a", Perms: access.Perms(sdk.PermRead)}}
+		c.manage(access.Request{Do: access.AddRole, Name: "a.viewer", Grants: grants})
+		c.manage(access.Request{Do: access.AddAccount, Name: "viewer", Roles: []string{"a.viewer"}})
+		token, hash := access.NewToken()
+		c.manage(access.Request{Do: access.AddToken, Name: "viewer", TokenHash: hash})
+		c.tokens["viewer"] = token
+		for account, want := range map[string]int64{"a": 1, "viewer": 0, "": 0} {
+			a, b := c.use("a").Writes, c.use("b").Writes
+			c.login(account, 0, 0).ask(set("/b", "x"))
+			if a, b = c.use("a").Writes-a, c.use("b").Writes-b; a != want || b != 0 {
+				t.Errorf("for %q the spaces count %d and %d writes", account, a, b)
+			}
+		}
+	})
+}
+
+// A light space pipelines writes that are each worth many seconds of its share. The ping behind them is soon read.
+func TestPingBehindLargeWrites(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openRivals(t, testShareRate, 100)
+		c.start(writeLoad{"b", nil, 4, 32, set("/b", "x")})
+		letPass(time.Second)
+		light, large, start := c.login("a", 0, 0), setSized("/a", 100<<10), time.Now()
+		if light.submitAll(large, large, large, large, sdk.Op{Kind: sdk.OpPing}); time.Since(start) > 3*time.Second {
+			t.Errorf("the ping was read after %v", time.Since(start))
+		}
+	})
+}
+
+// A space gets one such write a second, however many sessions it has.
+func TestSessionsDoNotMultiplyLargeWrites(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openRivals(t, 100, 100)
+		rates := c.rates(4*time.Second, writeLoad{"b", nil, 4, 8, set("/b", "x")}, writeLoad{"a", nil, 30, 3, setSized("/a", 20<<10)})
+		if rates[1] < 0.5 || rates[1] > 1.25 {
+			t.Errorf("%.2f large writes a second", rates[1])
+		}
+		checkNear(t, "the other's rate", rates[0], 100)
+	})
+}
+
+// A multi that repeats the delete of the session's own ephemeral node waits like any other write, unless it is small.
+func TestOnlySmallMultisReleaseLocks(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openRivals(t, 10, 1)
+		holder, lock := c.login("a", 0, 0), create("/a/lock", "")
+		lock.Mode = sdk.ModeEphemeral
+		holder.must(lock)
+		for deletes, waits := range map[int]bool{8: false, 9: true} {
+			holder.must(setSized("/a", 40<<10))
+			start := time.Now()
+			holder.ask(multiOf(slices.Repeat([]sdk.Op{remove("/a/lock")}, deletes)...))
+			if took := time.Since(start); took > 100*time.Millisecond != waits {
+				t.Errorf("%d deletes have taken %v", deletes, took)
+			}
+		}
+	})
+}

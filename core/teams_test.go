@@ -3,11 +3,16 @@ package core
 import (
 	"bytes"
 	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/history"
@@ -15,6 +20,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 // teams is a server with the spaces red and blue below /apps. Their owners are ruby and bill. Olga has the right rules,
@@ -340,4 +346,475 @@ func (w *teams) restart() {
 
 func (w *teams) sameRules(version int64, op sdk.Op) bool {
 	return store.Get(w.node.store, func(s *fsm.State) bool { return s.Accounts.SameRules(version, &op) })
+}
+
+// doAs carries out a request of an account.
+func (w *teams) doAs(account string, r access.Request) {
+	w.t.Helper()
+	if _, err := w.node.Access(within(w.t), sdk.Operator{Identities: w.login(account)}, r); err != nil {
+		w.t.Fatalf("%s: %s %s: %v", account, r.Do, r.Name, err)
+	}
+}
+
+func giveRoles(account string, roles ...string) access.Request {
+	return access.Request{Do: access.ChangeAccount, Name: account, Roles: roles}
+}
+
+func TestGuestKeepsItsRulesOutsideSpaces(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		w.root.must(multiOf(create("/grove", ""), create(admit.RulesRoot, "")))
+		w.as("nora").must(celRule("first", "/other/**", notBad))
+		w.doAs("bill", giveRoles("nora", "blue.owner"))
+		w.restart()
+		nora := w.as("nora")
+		nora.must(celRule("second", "/other/**", notBad))
+		nora.must(celRule("blue:r", "/apps/blue/**", notBad))
+		nora.must(deleteOf(admit.RulesRoot + "/first"))
+		nora.lists(admit.RulesRoot, "blue:r", "second")
+
+		w.do(giveRoles("nora", "blue.owner")) // an administrator makes her one of the team
+		nora.gets(sdk.CodeNoAuth, deleteOf(admit.RulesRoot+"/second"))
+	})
+}
+
+func TestGuestKeepsTheSpaceThatPaysForIt(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		w.doAs("ruby", giveRoles("nora", "red.owner"))
+		for _, account := range []string{"ruby", "nora"} {
+			w.doAs("bill", giveRoles(account, "blue.owner"))
+			who := w.login(account)
+			home := store.Get(w.node.store, func(s *fsm.State) *access.Space { return s.Accounts.HomeOf(who) })
+			if home == nil || home.Name != "red" {
+				t.Errorf("the home of %s is %+v", account, home)
+			}
+		}
+	})
+}
+
+func TestGuestRolesLeaveRoomForOthers(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		w.doAs("bill", giveRoles("nora", "blue.owner"))
+		var roles []string
+		for i := range access.MaxAccountRoles {
+			roles = append(roles, fmt.Sprint("r", i))
+			w.do(access.Request{Do: access.AddRole, Name: roles[i]})
+		}
+		w.do(giveRoles("nora", roles...))
+		w.doAs("ruby", giveRoles("nora", "red.owner"))
+		w.do(access.Request{Do: access.RemoveSpace, Name: "blue"})
+		if _, err := w.try(giveRoles("nora", "rulers")); err == nil {
+			t.Error("the account has passed its limit")
+		}
+	})
+}
+
+func TestOwnerAdmitsNoUserOfAProvider(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeamsOn(t, Config{ID: "n1", VerifyToken: func(context.Context, string) (ProviderUser, error) {
+			return ProviderUser{Name: "dex:eva", Expires: time.Now().Add(time.Hour), OnlyIfNamed: true}, nil
+		}})
+		logIn := func(want error) {
+			t.Helper()
+			if _, err := w.node.LogIn(within(t), sdk.Credentials{Secret: "head.claims.signature"}); !errors.Is(err, want) {
+				t.Errorf("the login gets %v, want %v", err, want)
+			}
+		}
+		acl := append(sdk.OpenACL(), sdk.ACL{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: sdk.SchemeSASL, ID: "dex:eva"}})
+		ruby := w.as("ruby")
+		for _, op := range []sdk.Op{create("/apps/red/a", ""), celRule("red:r", "/apps/red/x", notBad)} {
+			op.ACL = acl
+			ruby.must(op)
+		}
+		ruby.newLease(acl...)
+		logIn(sdk.ErrWrongLogin)
+
+		for _, path := range []string{"/first", "/second"} {
+			w.root.must(sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: acl})
+			logIn(nil)
+		}
+		w.root.must(deleteOf("/first"))
+		logIn(nil)
+		w.do(access.Request{Do: access.AddSpace, Name: "second", Path: "/second"})
+		logIn(sdk.ErrWrongLogin)
+	})
+}
+
+func TestOwnerSpoilsNoOpenLeaseOfAnother(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		bill := w.as("bill")
+		bill.gets(sdk.CodeNoAuth, leasedPut("/apps/blue/a", w.as("ruby").newLease()))
+		lease := w.as("ruby").newLease(sdk.OpenACL()...)
+		bill.must(leasedPut("/apps/blue/a", lease))
+		w.as("nora").gets(sdk.CodeNoAuth, endOfLease(lease))
+		w.as("ruby").must(endOfLease(lease))
+		bill.lists("/apps/blue")
+
+		// A team can join the lease of a client without an account, and no stranger ends its lock then.
+		for _, user := range []*client{w.as(""), openClient(t, w.node, loginBy("x509", "CN=jobs"))} {
+			lease = user.newLease(sdk.OpenACL()...)
+			bill.must(leasedPut("/apps/blue/lock", lease))
+			user.gets(sdk.CodeNoAuth, endOfLease(lease))
+		}
+	})
+}
+
+func TestLostRoleLeavesALeaseToItsUser(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		w.doAs("bill", giveRoles("ruby", "blue.owner"))
+		ruby := w.as("ruby")
+		both, onlyBlue := ruby.newLease(sdk.OpenACL()...), ruby.newLease()
+		ruby.must(multiOf(leasedPut("/apps/red/a", both), leasedPut("/apps/blue/a", both), leasedPut("/apps/blue/b", onlyBlue)))
+		w.doAs("bill", access.Request{Do: access.ChangeAccount, Name: "ruby", RemoveRoles: []string{"blue.owner"}})
+
+		ruby.gets(sdk.CodeNoAuth, endOfLease(onlyBlue))
+		w.as("bill").gets(sdk.CodeNoAuth, endOfLease(both))
+		w.as("ruby", grantOf("/apps/red", sdk.PermAll)).gets(sdk.CodeNoAuth, endOfLease(both))
+		ruby.must(endOfLease(both))
+		ruby.lists("/apps/red")
+	})
+}
+
+// HBase creates its base node at every start, and other programs each node above it too. They continue if the node exists,
+// and stop if the server refuses.
+func TestOwnerFindsThatItsSpaceExistsBelowAClosedNode(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		w.do(access.Request{Do: access.AddSpace, Name: "gone", Path: "/gone"})
+		w.do(access.Request{Do: access.AddAccount, Name: "gus", Roles: []string{"gone.owner"}})
+		w.root.must(deleteOf("/gone"))
+		w.root.must(create("/other", ""))
+		for _, path := range []string{"/", "/apps"} {
+			closed := []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Anyone}}
+			w.root.must(sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: closed, Version: sdk.AnyVersion})
+		}
+
+		ruby := w.as("ruby")
+		for _, path := range []string{"/apps", "/apps/red"} {
+			for _, op := range probes(path) {
+				switch append(op.Ops, op)[0].Kind {
+				case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
+					ruby.gets(sdk.CodeNodeExists, op)
+					w.as("nora").gets(sdk.CodeNoAuth, op)
+				}
+			}
+		}
+
+		for _, path := range []string{"/apps/blue", "/apps/new", "/other"} {
+			ruby.gets(sdk.CodeNoAuth, create(path, ""))
+		}
+		ruby.gets(sdk.CodeNoAuth, sdk.Op{Kind: sdk.OpCreate, Path: "/apps", Mode: sdk.ModePersistentSequential, ACL: sdk.OpenACL()})
+		w.as("ruby", grantOf("/apps/red", sdk.PermRead)).gets(sdk.CodeNoAuth, create("/apps/red", ""))
+		ruby.gets(sdk.CodeNoAuth, create("/gone", ""))
+	})
+}
+
+// closeNode leaves every client only the right to read a node.
+func (w *teams) closeNode(path string) {
+	w.t.Helper()
+	w.root.must(sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: readOnlyACL, Version: sdk.AnyVersion})
+}
+
+var readOnlyACL = []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Anyone}}
+
+func leasedPut(path string, lease int64) sdk.Op {
+	return sdk.Op{Kind: sdk.OpPut, Path: path, Data: []byte("v"), Lease: lease}
+}
+
+func (c *client) newLease(acl ...sdk.ACL) int64 {
+	c.t.Helper()
+	return c.must(sdk.Op{Kind: sdk.OpGrantLease, TTL: time.Hour.Milliseconds(), ACL: acl}).Result.Attributes.Lease
+}
+
+func endOfLease(id int64) sdk.Op { return sdk.Op{Kind: sdk.OpRevokeLease, Lease: id} }
+
+// The keys are older than their space, so its root is a container.
+func TestRootOfASpaceOutlastsItsKeys(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeamsOn(t, Config{ID: "n1", Sweep: time.Second})
+		openKeys(t, w.node).must(onKeys(putKey("/shop/leader", "a"), putKey("/other/k", "a")))
+		w.closeNode("/etcd")
+		w.do(access.Request{Do: access.AddSpace, Name: "shop", Path: "/etcd/shop"})
+		w.do(access.Request{Do: access.AddAccount, Name: "ann", Roles: []string{"shop.owner"}})
+		w.root.must(onKeys(deleteKeys(oneKey("/other/k"))))
+		w.restart()
+		leased := putKey("/shop", "v")
+		leased.Lease = w.as("ann").newLease()
+
+		for _, story := range [][]sdk.Op{
+			{onKeys(deleteKeys(sdk.KeyPrefix("/shop/")))},
+			{onKeys(putKey("/shop", "v")), onKeys(deleteKeys(oneKey("/shop")))},
+			{onKeys(putKey("/shop", "v"), putKey("/shop/k", "v")), onKeys(deleteKeys(sdk.KeyPrefix("/shop")))},
+			{onKeys(leased), endOfLease(leased.Lease)},
+		} {
+			ann := w.as("ann")
+			for _, op := range story {
+				ann.must(op)
+			}
+			time.Sleep(3 * time.Second)
+			w.as("ada").lists("/etcd", "shop")
+			if status, err := w.node.KeyStatus(t.Context(), etcd); err != nil || status.Keys != 0 {
+				t.Fatalf("%d keys are left (%v)", status.Keys, err)
+			}
+		}
+	})
+}
+
+func TestTeamCreatesItsMissingRootBelowAClosedNode(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		w.closeNode("/")
+		ruby, program := w.as("ruby"), w.as("ruby", grantOf("/apps/red/app", sdk.PermAll))
+		removeAll := sdk.Op{Kind: sdk.OpDeleteTree, Path: "/apps", Version: sdk.AnyVersion}
+		w.root.must(removeAll)
+
+		// The way to the space gives no right outside it.
+		for _, op := range []sdk.Op{
+			create("/apps", "data"), leasedPut("/apps/other", 0), leasedPut("/apps/blue/a", 0), {Kind: sdk.OpPut, Path: "/apps"},
+			{Kind: sdk.OpCreate, Path: "/apps", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()},
+		} {
+			ruby.gets(sdk.CodeNoAuth, op)
+		}
+		w.as("nora", grantOf("/", sdk.PermAll), grantOf("/apps/red", sdk.PermAll)).gets(sdk.CodeNoAuth, create("/apps", ""))
+		w.root.gets(sdk.CodeNoNode, get("/apps"))
+		if can := w.do(access.Request{Do: access.Can, Name: "ruby", Operation: "create", Path: "/apps/red/a"}).Decision; !can.Allowed {
+			t.Errorf("can says no: %s", can.Because)
+		}
+
+		for _, restore := range []func(){
+			func() { ruby.must(multiOf(create("/apps", ""), create("/apps/red", "data"))) },
+			func() {
+				ruby.must(multiOf(create("/apps", ""), sdk.Op{Kind: sdk.OpCreate, Path: "/apps/red", ACL: readOnlyACL}))
+			},
+			func() { ruby.must(leasedPut("/apps/red/a/b", 0)) },
+			func() { program.must(leasedPut("/apps/red/app/b", 0)) },
+			func() { w.root.must(leasedPut("/apps/red/a", 0)) },
+		} {
+			restore()
+			ruby.must(leasedPut("/apps/red/a/next", 0))
+			ruby.gets(sdk.CodeNoAuth, create("/apps/other", ""))
+			w.root.must(removeAll)
+		}
+
+		// A root with a time to live ends as its creator has asked.
+		ruby.must(create("/apps", ""))
+		ruby.must(sdk.Op{Kind: sdk.OpCreateTTL, Path: "/apps/red", Mode: sdk.ModeTTL, TTL: 100, ACL: sdk.OpenACL()})
+		await(t, "the end of the root", func() bool { return ruby.ask(get("/apps/red")).Code == sdk.CodeNoNode })
+		ruby.must(create("/apps/red", ""))
+	})
+}
+
+// countKeysOfApps makes /apps a root of keys, in which the spaces red and blue lie.
+func (w *teams) countKeysOfApps() {
+	w.root.must(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/apps"})
+	w.root.must(set("/apps", fmt.Sprintf(`{"czxid":%d}`, w.root.must(get("/apps")).Result.Stat.Czxid)))
+}
+
+// enableKeysOfApps does what etcd's auth enable does, and returns the name of the new space.
+func (w *teams) enableKeysOfApps() string {
+	w.t.Helper()
+	w.countKeysOfApps()
+	by := sdk.Operator{Identities: append(w.login("ada"), access.KeysFrontend("/apps"))}
+	for _, r := range []access.Request{
+		{Do: access.AddRole, Name: "apps/root"}, {Do: access.AddAccount, Name: "apps/root", Roles: []string{"apps/root"}}, {Do: access.EnableKeys},
+	} {
+		r.Keys = "/apps"
+		_, err := w.node.Access(within(w.t), by, r)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	spaces := w.do(access.Request{Do: access.ListSpaces}).Spaces
+	return spaces[slices.IndexFunc(spaces, func(s access.Space) bool { return s.ForKeys })].Name
+}
+
+// Ruby pushes the oldest revisions out of a root that she shares with Bill. He keeps writing, and only her space is named.
+func TestRevisionsOfASharedRootCountBySpace(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		cfg := smallPast(t)
+		w := openTeamsOn(t, cfg)
+		w.countKeysOfApps()
+		put := func(c *client, key string, size int) {
+			noise := make([]byte, size)
+			_, _ = rand.Read(noise)
+			c.must(sdk.Op{Kind: sdk.OpKeys, Path: "/apps", Keys: &sdk.KeyTxn{Then: []sdk.KeyStep{putData(key, noise)}}})
+		}
+		expect := func(when string) {
+			time.Sleep(2 * time.Second)
+			synctest.Wait()
+			red, blue := w.storedBy("red", usage.RevisionBytes), w.storedBy("blue", usage.RevisionBytes)
+			if !red.NearLimit() || blue.NearLimit() || blue.Amount < red.Amount/4 || blue.Amount > red.Amount/2 {
+				t.Errorf("%s red has %+v, and blue %+v", when, red, blue)
+			}
+		}
+		ruby, bill := w.as("ruby"), w.as("bill")
+		for range 70 {
+			put(bill, "/blue/a", 3000)
+			put(ruby, "/red/a", 9000)
+		}
+		expect("at first")
+		if w.node.Vitals().KeyHistoryDropped == 0 {
+			t.Error("no revision was dropped")
+		}
+		put(bill, "/blue/a", 3000)
+		_ = w.node.Close()
+		w.node = openNode(t, cfg)
+		expect("after a restart")
+	})
+}
+
+func TestTeamDoesNotLearnTheSizeOfAllKeys(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		all := w.enableKeysOfApps()
+		for range 3 {
+			w.root.must(sdk.Op{Kind: sdk.OpKeys, Path: "/apps", Keys: &sdk.KeyTxn{Then: []sdk.KeyStep{putData("/a", nil)}}})
+			time.Sleep(time.Second)
+		}
+		for _, c := range []struct {
+			account, space string
+			sees           bool
+		}{{"ruby", "red", true}, {"ruby", all, false}, {"ada", all, true}} {
+			reply, err := w.node.Access(within(t), sdk.Operator{Identities: w.login(c.account)}, access.Request{Do: access.ListSpaces, Name: c.space})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if s := reply.Spaces[0]; (s.Nodes > 0 || s.Bytes > 0 || s.WriteRate > 0) != c.sees || s.HidesUse == c.sees {
+				t.Errorf("%s sees %+v", c.account, s)
+			}
+		}
+	})
+}
+
+// The space of auth enable is no team, so the denials in it count against their writers.
+func TestFloodOfDenialsAmongAllKeysLeavesThoseOfOthers(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		w.enableKeysOfApps()
+		w.do(access.Request{Do: access.AddRole, Name: "writers", Grants: []access.Grant{grantOf("/apps/count", sdk.PermAll)}})
+		w.root.must(create("/apps/count", "1"))
+		w.root.ask(create(sdk.GroveRoot, ""))
+		w.root.must(create(admit.RulesRoot, ""))
+		w.root.must(celRule("few", "/apps/count", "new < 5"))
+		denied := func(account string, times int) {
+			w.do(access.Request{Do: access.ChangeAccount, Name: account, Roles: []string{"writers"}})
+			c := w.as(account)
+			for range times {
+				c.ask(set("/apps/count", "7"))
+			}
+		}
+		denied("bill", 1)
+		denied("ruby", 260)
+		if want := (usage.Use{Resource: usage.Denials, User: "bill", Amount: 1, Limit: 256}); !slices.Contains(Uses(w.node), want) {
+			t.Errorf("the denials are %+v", w.node.door.DenialUses())
+		}
+	})
+}
+
+// Every member counts the writes of a space. An outsider's count in its own, and a removed space leaves no counts behind.
+func TestUseOfSpacesIsCounted(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openSharedCluster(t, testShareRate, "n1", "n2")
+		c.addSpace("a", 1)
+		c.addSpace("b", 1)
+		owner, outsider := c.login("a", 1, 0), c.login("b", 1, 0)
+		for range 20 {
+			owner.must(set("/a", "12345678"))
+			outsider.ask(set("/a", "x"))
+			outsider.ask(sdk.Op{Kind: sdk.OpSync, Path: "/a"})
+		}
+		letPass(2 * time.Second)
+		if use := c.use("a"); use.Writes != 20 || use.WrittenBytes != 200 || use.Nodes != 1 {
+			t.Errorf("%+v", use)
+		}
+		list := access.Request{Do: access.ListSpaces}
+		if spaces := c.manage(list).Spaces; spaces[0].WriteRate != 2 || spaces[0].ByteRate != 20 || spaces[1].WriteRate != 4 {
+			t.Errorf("%+v", spaces)
+		}
+		letPass(10 * time.Second)
+		if spaces := c.manage(list).Spaces; spaces[0].WriteRate != 0 {
+			t.Errorf("later: %+v", spaces)
+		}
+		c.manage(access.Request{Do: access.RemoveSpace, Name: "a", Force: true})
+		if all := c.nodes[0].SpaceStats(); len(all) != 1 {
+			t.Errorf("after the removal: %+v", all)
+		}
+		c.manage(access.Request{Do: access.AddSpace, Name: "a", Path: "/a"})
+		if use := c.use("a"); use.Writes != 0 {
+			t.Errorf("a new space of the same name: %+v", use)
+		}
+	})
+}
+
+// No kind of write takes a space beyond its quota, and a space that is beyond it can shrink.
+func TestQuotaOfASpace(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openSharedCluster(t, testShareRate, "n1")
+		c.addSpace("a", 1)
+		c.addSpace("b", 1)
+		owner, long := c.login("a", 0, 0), strings.Repeat("x", 200)
+		owner.must(create("/a/data", long))
+		owner.must(create("/a/spare", ""))
+		lease := owner.must(sdk.Op{Kind: sdk.OpGrantLease, TTL: 60_000, ACL: sdk.OpenACL()}).Result.Attributes.Lease
+		limit := func(nodes, bytes int64) {
+			c.manage(access.Request{Do: access.ChangeSpace, Name: "a", MaxNodes: &nodes, MaxBytes: &bytes})
+		}
+		refusals := int64(0)
+		refuses := func(ops ...sdk.Op) {
+			t.Helper()
+			for _, op := range ops {
+				before := c.use("a")
+				code := owner.outcome(op)
+				refusals++
+				if after := c.use("a"); code != sdk.CodeQuotaExceeded || after.Nodes != before.Nodes || after.Bytes != before.Bytes {
+					t.Errorf("%v %.20s, mode %v: %v, and %+v became %+v", op.Kind, op.Path, op.Mode, code, before.Space, after.Space)
+				}
+			}
+		}
+		creates := func(data string) []sdk.Op {
+			as := func(kind sdk.OpKind, mode sdk.CreateMode, ttl int64) sdk.Op {
+				return sdk.Op{Kind: kind, Path: "/a/new", Data: []byte(data), ACL: sdk.OpenACL(), Mode: mode, TTL: ttl}
+			}
+			leased := put("/a/new", data)
+			leased.Lease = lease
+			return []sdk.Op{
+				create("/a/new", data), as(sdk.OpCreate2, sdk.ModeEphemeral, 0), as(sdk.OpCreate, sdk.ModeEphemeralSequential, 0),
+				as(sdk.OpCreateContainer, sdk.ModeContainer, 0), as(sdk.OpCreateTTL, sdk.ModeTTL, 60_000),
+				put("/a/new", data), leased, multiOf(set("/a/spare", ""), create("/a/new", data)),
+			}
+		}
+
+		limit(3, 0)
+		refuses(creates("")...)
+		owner.must(multiOf(remove("/a/spare"), create("/a/spare", "")))
+		limit(5, 0)
+		refuses(put("/a/x/y/z", ""), multiOf(create("/a/x", ""), create("/a/y", ""), create("/a/z", "")))
+		owner.must(put("/a/x/y", ""))
+
+		limit(0, c.use("a").Bytes+150)
+		longACL := append(sdk.OpenACL(), sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "sasl", ID: long}})
+		refuses(creates(long)...)
+		refuses(set("/a/spare", long), put("/a/spare", long), create("/a/"+long, ""), put("/a/"+long+"/x", ""),
+			sdk.Op{Kind: sdk.OpCreate, Path: "/a/new", ACL: longACL},
+			sdk.Op{Kind: sdk.OpSetACL, Path: "/a/spare", ACL: longACL, Version: sdk.AnyVersion},
+			multiOf(set("/a/spare", long[:100]), set("/a/x", long[:100])))
+		owner.must(set("/a/spare", long[:150]))
+		refuses(set("/a/spare", long[:151]))
+
+		limit(1, 1)
+		for _, op := range []sdk.Op{
+			set("/a/data", long), set("/a/data", "less"), put("/a/data", ""), remove("/a/spare"), deleteTree("/a/x"),
+			{Kind: sdk.OpSetACL, Path: "/a/data", ACL: sdk.OpenACL(), Version: sdk.AnyVersion},
+		} {
+			owner.must(op)
+		}
+		c.login("b", 0, 0).must(create("/b/new", long))
+		if a, b := c.use("a").OverQuota, c.use("b").OverQuota; a != refusals || b != 0 {
+			t.Errorf("the spaces count %d and %d refusals, want %d and 0", a, b, refusals)
+		}
+	})
 }

@@ -41,7 +41,7 @@ var patchedBugs = []patchedBug{
 		"TestStories/clients_leave", "a client that has left came back",
 	},
 	{
-		"cut-off-member-keeps-clients", "core/election.go",
+		"cut-off-member-keeps-clients", "core/leadership.go",
 		"s.MustMove()", "!BUG && s.MustMove()",
 		"TestStories/clients_away", "a client is sent away too late",
 	},
@@ -51,7 +51,7 @@ var patchedBugs = []patchedBug{
 		"TestStories/last_moment", "a session ends too early",
 	},
 	{
-		"new-leader-forgets-epoch", "core/expired.go",
+		"new-leader-forgets-epoch", "core/expiry.go",
 		"e.track(id, s.Sessions.Get(id))", "r := *s.Sessions.Get(id); if BUG { r.Epoch = 0 }; e.track(id, &r)",
 		"TestStories/leader_crashes", "an abandoned session or lease does not end",
 	},
@@ -96,7 +96,7 @@ var patchedBugs = []patchedBug{
 		securedSeeds, "a team sees another's value: listWithData",
 	},
 	{
-		"feed-ignores-roles", "core/feedreader.go",
+		"feed-ignores-roles", "core/feed.go",
 		"case s.KeepReadable(", "case BUG || s.KeepReadable(",
 		securedSeeds, "a team sees another's value: the change log",
 	},
@@ -152,7 +152,7 @@ var patchedBugs = []patchedBug{
 		securedSeeds, "a comparison of keys is wrong",
 	},
 	{
-		"read-ignores-revision", "core/keyreader.go",
+		"read-ignores-revision", "core/keys.go",
 		"c.revision > 0 && c.revision < newest.Revision()", "!BUG && c.revision > 0 && c.revision < newest.Revision()",
 		securedSeeds, "an earlier revision is wrong",
 	},

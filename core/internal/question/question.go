@@ -1,7 +1,7 @@
 // Package question names the questions that members ask each other outside the log.
 //
 // A question has a name and a body, and so has no number to allocate. The asking package defines the body and the answer.
-// Package peer carries both on a kept connection, and core/questions.go has the handler of each name.
+// Package peer carries both on a kept connection, and core/wire.go has the handler of each name.
 package question
 
 import (

@@ -36,7 +36,7 @@ var wholeBugs = []struct {
 		`if n.cfg.ID == "n2" && BUGAt(entry.Records, "\"number\":1,") { entry.Time += 60_000 }`, fails(teams.Digests),
 	},
 	{
-		"feed-ignores-the-login", "core/feedreader.go", "case s.KeepReadable(&got[i], r.login.who, r.whole, aclOf):",
+		"feed-ignores-the-login", "core/feed.go", "case s.KeepReadable(&got[i], r.login.who, r.whole, aclOf):",
 		"case BUG:", fails(teams.Privacy),
 	},
 	{
@@ -46,7 +46,7 @@ var wholeBugs = []struct {
 		}`, fails(teams.Memory),
 	},
 	{
-		"feed-is-not-woken", "core/feedreader.go", "outage, changed := r.all.outage.Current()",
+		"feed-is-not-woken", "core/feed.go", "outage, changed := r.all.outage.Current()",
 		"if BUG && r.login != nil { grown = nil }", fails(teams.Watchers),
 	},
 	{
@@ -62,7 +62,7 @@ var wholeBugs = []struct {
 		"if BUG && len(changes) > 1 { _ = send(Update{Changes: changes[:1]}) }", fails(teams.Sums),
 	},
 	{
-		"removed-space-is-readable", "core/keychecker.go", "oldest := int64(math.MaxInt64)",
+		"removed-space-is-readable", "core/keys.go", "oldest := int64(math.MaxInt64)",
 		"if BUG { return nil }", fails(teams.RemovedSpace),
 	},
 }
