@@ -93,88 +93,12 @@ func (e *CompactedError) Error() string {
 // Is makes errors.Is(err, ErrCompacted) true.
 func (e *CompactedError) Is(target error) bool { return target == ErrCompacted }
 
-// Role is what a node is in its cluster.
-type Role string
-
-// The roles. A node without a leader is a candidate or a follower, and is not serving.
-const (
-	RoleLeader    Role = "leader"
-	RoleFollower  Role = "follower"
-	RoleObserver  Role = "observer"
-	RoleCandidate Role = "candidate"
-)
-
-// Status is how a node is. Why says in words why it is not serving.
-type Status struct {
-	NodeID   string
-	Role     Role
-	Leader   string // id of the leader, "" for none known
-	Term     uint64
-	Zxid     int64 // last applied
-	Floor    int64 // the feed begins after this zxid
-	Last     int64 // of the newest transaction in the feed, or the floor
-	InMemory int64 // the feed has the transactions after this zxid in memory, and earlier ones on disk; 0 from releases up to 0.3.0
-	Serving  bool
-	Why      string
-	Warnings []string // what somebody should see to though the node serves, such as little space on the disk
-	Members  []Member // of the cluster, by id
-	Learners []string // ids of the members that follow this node, in order, while it leads
-
-	Frontend string // the name of the asking frontend in the configuration; "" from releases up to 0.6.0
-
-	LoginRequired bool // clients without a login can read nothing from this server, whatever ACLs say
-	HasAccounts   bool // the cluster has or had accounts, roles or spaces
-
-	Nodes        int64
-	Ephemerals   int64
-	DataSize     int64 // bytes of paths and data
-	Sessions     int64 // in the whole cluster
-	Watches      int64 // on this node
-	WatchedPaths int64 // on this node
-}
-
-// Member is one node of a cluster.
-type Member struct {
-	ID       string
-	Addr     string // host:port for the other nodes
-	Clients  string // host:port for ZooKeeper clients; "" while the node has not told
-	Observer bool   // has no vote
-}
-
 // Inspector is a Host that can list what it holds, for people who look for what costs or leaks. A list costs as much as
 // it is long.
 type Inspector interface {
 	// Sessions lists the sessions of the cluster, by id. The list is not of one moment; what was there all the while is in
 	// it.
 	Sessions(ctx context.Context) ([]SessionState, error)
-}
-
-// Surveyor is a Host that can ask the members of its cluster how they are.
-type Surveyor interface {
-	// MemberStates asks all members at once, also without a quorum, and lists them by id. It takes less than a second.
-	MemberStates(ctx context.Context) []MemberState
-}
-
-// MemberState is a member of the cluster, and how it is.
-type MemberState struct {
-	Member
-	Leads     bool
-	LastIndex uint64 // of its log; 0: not known
-	Behind    uint64 // entries of the log that it lacks and another member has
-	Problem   string // why it does not answer, or takes no part; "": it is well
-	Waits     bool   // it is an observer, and gets a vote when it has the log
-}
-
-// Leveler is a Host that knows which releases the members of its cluster run.
-type Leveler interface {
-	// FeatureLevels asks the members. It takes as long as the slowest answer, some seconds at most.
-	FeatureLevels(ctx context.Context) FeatureLevels
-}
-
-// FeatureLevels says what a cluster writes, and what its members could read.
-type FeatureLevels struct {
-	Cluster int            // the cluster writes only what belongs to this level
-	Members map[string]int // by id: the newest level that the member supports; 0 if it did not answer
 }
 
 // Ender is a Host that can end the sessions of others.
@@ -246,30 +170,120 @@ type Snapshot interface {
 	Close() error
 }
 
-// Frontend turns some protocol into sessions and operations.
-type Frontend interface {
-	// Name is a short word for logs, metrics and status.
-	Name() string
-	// Serve runs until ctx ends and then closes everything it opened. It returns nil when ctx ended it, and the
-	// fault otherwise.
-	Serve(ctx context.Context, host Host) error
+// IdentityReader is a Host whose feed and snapshots can show only what the ACLs let some identities read. A frontend uses
+// it to pass changes on to a client. For a client without a login, pass an empty list. The reply to [OpAuth] has the
+// identity that a user and a password prove.
+type IdentityReader interface {
+	// FollowAs works like [Host.Follow]. It gives a change if the identities could read the node then and, unless the
+	// change is a delete, still can, and no change of its ACL has shut them out in between. They get the change of an ACL if
+	// they could read the node before or after it: read that node again, because it may have appeared or vanished for them.
+	// Set Following.RightsAfter to learn when roles or spaces hide or reveal nodes, and Following.WholeBelow to get no
+	// transaction from which a later ACL has removed a change.
+	//
+	// A server does not know the ACL of every private change from before its last snapshot load. Such a change gives a
+	// *CompactedError, so that nothing is missed silently.
+	FollowAs(ctx context.Context, who []Identity, want Following) (Feed, error)
+
+	// SnapshotAs works like [Snapshotter.Snapshot], and leaves out each node that the identities may not read, also the one
+	// at path. Nodes below such a node are shown if their own ACLs allow that.
+	//
+	// A client's snapshot has a limited time. A frontend that reads for itself adds an identity of [SchemeFrontend], which
+	// reveals no node: its snapshot then lasts while it reads.
+	SnapshotAs(ctx context.Context, who []Identity, path string) (Snapshot, error)
 }
 
-// Configurer is a Frontend that takes settings; the host calls Configure once, before Serve.
-type Configurer interface {
-	// Configure takes the settings of the frontend's section as JSON. The error names the key at fault.
-	Configure(settings []byte) error
+// StreamKeeper is a Host that records which accounts have streams of their own. A frontend stores the changes that such a
+// stream may read, also while no client of the account is connected. A plugin needs the grant streams.
+type StreamKeeper interface {
+	// AwaitStreams returns all streams, as soon as their Version is another than known; pass 0 at first.
+	AwaitStreams(ctx context.Context, known uint64) (Streams, error)
+
+	// StreamOf returns the stream of a login. With add, it first adds a stream that the login gets on demand.
+	StreamOf(ctx context.Context, who []Identity, add bool) (LoginStream, error)
 }
 
-// Readier is a Frontend that can say what it listens on once it does. Ready may be called at any time.
-type Readier interface {
-	// Ready is nil once the frontend serves; Where is an address to show people, such as "nats://127.0.0.1:4222".
-	Ready() (where string, err error)
+// Streams lists the streams of all accounts at one place in the log.
+type Streams struct {
+	Version uint64 // is never 0, and changes with List and Former
+	Zxid    int64  // a stream with an ID up to this one has ended unless it is listed
+	List    []Stream
+	Former  []FormerSpace
 }
 
-// Warner is a Frontend that can report a fault that does not stop it from serving. The server shows the warning in its
-// status and its metrics, and to 'grove doctor'.
-type Warner interface {
-	// Warning returns one line for an operator, or "" if all is well. It may be called at any time, and must not block.
-	Warning() string
+// Stream describes one stream of an account.
+type Stream struct {
+	ID      int64 // the zxid at which it was added
+	Account string
+	Widened int64 // the last zxid at which a role or a path has added nodes, so that its readers need a snapshot
+	Demoted int64 // the last zxid at which its account has lost the role admin; it may keep no earlier value
+
+	// Reader has the identities for FollowAs, SnapshotAs and AwaitRights, which end with the stream. In their feed,
+	// Change.Private marks only a change of an ACL that hides the node's earlier values from them.
+	Reader []Identity
+}
+
+// FormerSpace is a space that was removed. No stream may keep its changes up to Zxid.
+type FormerSpace struct {
+	Path string
+	Zxid int64
+}
+
+// LoginStream says which streams concern a login.
+type LoginStream struct {
+	ID       int64   // of its stream; 0 for none
+	OnDemand bool    // it is a token with a limit, and gets its stream when it first needs one
+	Visible  []int64 // its stream, and those that it manages
+
+	// Only a Stream.Reader gets these.
+	Paths []string // of its stream
+	Lacks []string // the spaces in which the account has roles, and its stream no path; none for the stream of tokens
+}
+
+// Maintainer is a Host that serves a frontend whose protocol has requests for operators.
+type Maintainer interface {
+	// Measure returns the measurements of this member. It needs no leader.
+	Measure(ctx context.Context) (Measures, error)
+
+	// LeaseTTLs returns the time to live of each lease in milliseconds, by id, as this member knows them. It needs no leader.
+	LeaseTTLs(ctx context.Context) (map[int64]int64, error)
+
+	// KeyUsers returns the users and roles of a root with the hashes of their passwords, as the requests of package access that
+	// make them, in JSON. Unless they are enabled and the identities may manage them, it returns only a space for a root
+	// that is closed. It needs no leader.
+	KeyUsers(ctx context.Context, root KeyRoot, who []Identity) ([][]byte, error)
+
+	// MoveLeader makes this member hand the leadership to another voter, and returns when that one leads. The frontend decides
+	// who may ask; the audit log names the operator. The error wraps ErrNotServing if this member does not lead, and
+	// CodeBadArguments if the other is no voter.
+	MoveLeader(ctx context.Context, by Operator, member string) error
+}
+
+// Measures is what a member has measured since it started, and the present state of its log.
+type Measures struct {
+	Committed, Applied uint64 // indexes of log entries; an entry can have many writes
+	LeaderChanges      uint64 // the terms in which this member has known a leader
+	Pending            uint64 // writes of this member's clients that are on their way through the log
+	Lost               uint64 // those that found no leader, or lost it on the way
+
+	Room    int64 // bytes that the data may grow until the memory or the disk is short; -1 if that is not known
+	Differs bool  // the data differs from that of the other members, so this one does not serve
+	PeerTLS bool  // the members talk by TLS
+
+	Syncs, Snapshots Histogram // of the log to the disk; the writing of a snapshot
+	Peers            []PeerMeasures
+}
+
+// PeerMeasures describes the traffic with another member.
+type PeerMeasures struct {
+	ID             string
+	Sent, Received uint64    // bytes
+	Failures       uint64    // connections that could not be opened or written
+	RoundTrips     Histogram // of heartbeats, which only a leader sends
+}
+
+// Histogram counts durations.
+type Histogram struct {
+	Bounds []time.Duration // ascending
+	Counts []uint64        // for each bound, the durations up to it; then all durations
+	Sum    time.Duration
 }

@@ -87,3 +87,65 @@ type Event struct {
 	Path string
 	Zxid int64
 }
+
+// Stat is what ZooKeeper tells of a znode, field for field (jute record org.apache.zookeeper.data.Stat).
+// Times are milliseconds since the Unix epoch. Cversion counts creations and deletions of children.
+type Stat struct {
+	Czxid          int64
+	Mzxid          int64
+	Ctime          int64
+	Mtime          int64
+	Version        int32
+	Cversion       int32
+	Aversion       int32
+	EphemeralOwner int64
+	DataLength     int32
+	NumChildren    int32
+	Pzxid          int64
+}
+
+// RefusalPath is where a ZooKeeper client reads why its last write was refused, as the JSON of a [Refusal]. The server
+// answers getData and exists for it, although the tree has no such node. It does so for every path with this ending, so
+// a client with a chroot reads it too. The child with the xid of a recent write has the refusal of that write.
+const RefusalPath = GroveRoot + "/refusal"
+
+// Refusal tells a client which rule refused its write, and why. As an error it wraps its Code.
+type Refusal struct {
+	Validator string `json:"validator"` // the name of the rule; "" if the server itself refused a rule or a setting
+	Reason    string `json:"reason"`
+	Op        int    `json:"op"`   // the index of the refused operation in a multi, from 0; otherwise 0
+	Path      string `json:"path"` // of that operation
+	Code      Code   `json:"code"` // CodeBadArguments, CodeNoAuth, CodeQuotaExceeded or CodeInvalidACL
+
+	// NoRole says that roles or the limit of a token have refused a read, whatever the ACL says.
+	NoRole bool `json:"noRole,omitempty"`
+}
+
+// Error returns the name of the rule and the reason.
+func (r *Refusal) Error() string {
+	if r.Validator == "" {
+		return "refused: " + r.Reason
+	}
+	return "refused by " + r.Validator + ": " + r.Reason
+}
+
+// Unwrap returns the code that ZooKeeper clients get.
+func (r *Refusal) Unwrap() error { return r.Code }
+
+// WarningsPath is where a ZooKeeper client reads the warnings about its last write, as a list of [Warning] in JSON. There is
+// no such node if that write had none. Otherwise it works like [RefusalPath], also with the xid of a recent write.
+const WarningsPath = GroveRoot + "/warnings"
+
+// MaxWarnings is the most warnings that a client gets for one write.
+const MaxWarnings = 16
+
+// Warning tells a client what a rule has to say about a write that has succeeded.
+type Warning struct {
+	Validator string `json:"validator"` // the name of the rule
+	Reason    string `json:"reason"`
+	Op        int    `json:"op"`   // the index of the operation in a multi, from 0; otherwise 0
+	Path      string `json:"path"` // of that operation
+}
+
+// String returns the name of the rule and the reason.
+func (w Warning) String() string { return "warning of " + w.Validator + ": " + w.Reason }
