@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -240,4 +241,188 @@ func (b *border) outage(ctx context.Context, s *served, known sdk.Outage) error 
 		return err
 	}
 	return b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: &pluginpb.Status{Outage: new(string(now))}}})
+}
+
+// session opens a session and serves it until it ends or the plugin closes it.
+func (b *border) session(ctx context.Context, s *served, login sdk.Login) error {
+	login.Client = b.host.Admit(gateName, "", func(why error) { s.end(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, why)) })
+	defer login.Client.Close()
+	s.unsent = login.Client.Hold()
+	s.up.charge(login.Client.Hold())
+	session, err := b.host.Open(ctx, login)
+	if err != nil {
+		return err
+	}
+	b.traffic.sessions.Add(1)
+	defer b.traffic.sessions.Add(-1)
+	info := session.Info()
+	opened := &pluginpb.Opened{
+		SessionId: info.ID, Password: info.Password[:], TimeoutNanos: int64(info.Timeout), Window: submitWindow, ReadOnly: info.ReadOnly,
+	}
+	if err := b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Opened{Opened: opened}}); err != nil {
+		return errors.Join(err, session.Close())
+	}
+	submitted := make(chan struct{})
+	go func() { // ended by ctx, or by the session
+		defer close(submitted)
+		b.submitAll(ctx, s, session)
+	}()
+	err = forwardAll(ctx, b, s, session.Next, cargo[sdk.Message]{messageSize, encodeMessages, func(_ int, list []sdk.Message) {
+		b.traffic.messages.Add(int64(len(list)))
+	}})
+	s.end(nil)
+	<-submitted
+	return errors.Join(err, session.Close())
+}
+
+// submitAll hands over the plugin's operations one after the other, and gives its window back as the session takes
+// them. A session that has ended needs no word from here: Next tells it, after the replies that are left.
+func (b *border) submitAll(ctx context.Context, s *served, session sdk.Session) {
+	used := debt{portion: submitCredit}
+	for {
+		d, err := s.up.take(ctx)
+		if err != nil {
+			return
+		}
+		b.held.Add(-int64(d.cost))
+		if err := session.Submit(ctx, d.submit.cookie, &d.submit.op); err != nil {
+			if !errors.Is(err, sdk.ErrSessionClosed) {
+				s.end(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err))
+			}
+			return
+		}
+		if credit := used.add(s.id, d.cost); credit != nil && b.link.tell(ctx, credit) != nil {
+			return
+		}
+	}
+}
+
+// feed follows the change log for the plugin until it closes the feed or the feed fails. A plugin that does not
+// take leaves the feed where it is; when the core no longer keeps what comes next, Next says so.
+func (b *border) feed(ctx context.Context, s *served, want sdk.Following, reader *pluginpb.Reader) error {
+	feed, err := b.openFeed(ctx, want, reader)
+	if err != nil {
+		return err
+	}
+	b.traffic.feeds.Add(1)
+	defer b.traffic.feeds.Add(-1)
+	followed := &pluginpb.Followed{ForReader: reader != nil, ChecksRights: want.RightsAfter != nil}
+	err = b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Followed{Followed: followed}})
+	if err == nil {
+		err = forwardAll(ctx, b, s, feed.Next, cargo[sdk.Transaction]{transactionSize, encodeOrGap, func(cost int, list []sdk.Transaction) {
+			b.traffic.transactions.Add(int64(len(list)))
+			s.unused.add(cost, list)
+		}})
+	}
+	return errors.Join(err, feed.Close())
+}
+
+func (b *border) openFeed(ctx context.Context, want sdk.Following, reader *pluginpb.Reader) (sdk.Feed, error) {
+	if reader == nil {
+		return b.host.Follow(ctx, want)
+	}
+	return b.host.FollowAs(ctx, each(reader.GetIdentities(), identityOf), want)
+}
+
+func following(f *pluginpb.Follow) sdk.Following {
+	want := sdk.Following{From: f.GetFrom(), Details: f.GetDetails(), Backpressure: f.GetBackpressure(), Patient: f.GetPatient()}
+	want.RightsAfter, want.WholeBelow = f.RightsAfter, string(f.GetWholeBelow())
+	for _, path := range f.GetPaths() {
+		want.Paths = append(want.Paths, string(path))
+	}
+	for _, kind := range f.GetKinds() {
+		want.Kinds = append(want.Kinds, sdk.ChangeKind(kind))
+	}
+	return want
+}
+
+// encodeOrGap reports transactions that no frame can hold as a gap. After another error, the plugin would ask for them
+// again.
+func encodeOrGap(id uint64, list []sdk.Transaction) ([]byte, error) {
+	encoded, err := encodeTransactions(id, list)
+	if err != nil {
+		return nil, fmt.Errorf("%v: %w", err, &sdk.CompactedError{Floor: list[len(list)-1].Zxid})
+	}
+	return encoded, nil
+}
+
+func encodeTransactions(id uint64, list []sdk.Transaction) ([]byte, error) {
+	if encoded := encodeFrequentTransactions(id, list); encoded != nil {
+		return limited(encoded)
+	}
+	transactions := make([]*pluginpb.Transaction, len(list))
+	for i := range list {
+		transactions[i] = transaction(&list[i])
+	}
+	body := &pluginpb.Frame_Transactions{Transactions: &pluginpb.Transactions{Transactions: transactions}}
+	return encode(&pluginpb.Frame{Id: id, Body: body})
+}
+
+// snapshot sends a part of the tree to the plugin; io.EOF ends it. A plugin that does not take holds up nothing but its
+// own snapshot.
+func (b *border) snapshot(ctx context.Context, s *served, path string, reader *pluginpb.Reader) error {
+	snapshot, err := b.openSnapshot(ctx, path, reader)
+	if err != nil {
+		return err
+	}
+	b.traffic.snapshots.Add(1)
+	defer b.traffic.snapshots.Add(-1)
+	begun := &pluginpb.Snapshotted{Zxid: snapshot.Zxid(), ForReader: reader != nil}
+	err = b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Snapshotted{Snapshotted: begun}})
+	if err == nil {
+		err = forwardAll(ctx, b, s, snapshot.Next, cargo[sdk.Change]{changeSize, encodeChanges, func(int, []sdk.Change) {}})
+	}
+	return errors.Join(err, snapshot.Close())
+}
+
+func (b *border) openSnapshot(ctx context.Context, path string, reader *pluginpb.Reader) (sdk.Snapshot, error) {
+	if reader == nil {
+		return b.host.Snapshot(ctx, path)
+	}
+	return b.host.SnapshotAs(ctx, each(reader.GetIdentities(), identityOf), path)
+}
+
+func encodeChanges(id uint64, list []sdk.Change) ([]byte, error) {
+	return encode(&pluginpb.Frame{Id: id, Body: &pluginpb.Frame_Changes{Changes: &pluginpb.Changes{Changes: each(list, change)}}})
+}
+
+func answerLogIn(ctx context.Context, host sdk.CompleteHost, request *pluginpb.LogIn) (*pluginpb.Frame, error) {
+	who, err := host.LogIn(ctx, sdk.Credentials{
+		User: string(request.GetUser()), Secret: string(request.GetSecret()), Frontend: gateName,
+		Address: string(request.GetAddress()), AccountsOnly: request.GetAccountsOnly(), Keys: sdk.KeyRoot(request.GetKeys()),
+		Link: identityOf(request.GetLink()),
+	})
+	return &pluginpb.Frame{Body: &pluginpb.Frame_LoggedIn{LoggedIn: &pluginpb.LoggedIn{Identities: each(who, identity)}}}, err
+}
+
+func answerRights(ctx context.Context, host sdk.CompleteHost, request *pluginpb.AwaitRights) (*pluginpb.Frame, error) {
+	rights, err := host.AwaitRights(ctx, each(request.GetIdentities(), identityOf), request.GetKnown())
+	subtrees := each(rights.Subtrees, func(s sdk.SubtreePerm) *pluginpb.SubtreePerm {
+		return &pluginpb.SubtreePerm{Path: []byte(s.Path), Perms: int32(s.Perms)}
+	})
+	keys := each(rights.Keys, func(k sdk.KeyPerm) *pluginpb.KeyPerm {
+		return &pluginpb.KeyPerm{Root: []byte(k.Root), Start: []byte(k.Span.Start), End: []byte(k.Span.End), Perms: int32(k.Perms)}
+	})
+	answer := &pluginpb.Rights{
+		Version: rights.Version, Subtrees: subtrees, Keys: keys, Admin: rights.Admin, SpaceRemoved: rights.SpaceRemoved,
+		Changes: rights.Changes,
+	}
+	return &pluginpb.Frame{Body: &pluginpb.Frame_Rights{Rights: answer}}, err
+}
+
+func answerStreams(ctx context.Context, host sdk.CompleteHost, request *pluginpb.Maintain) (*pluginpb.AccountStreams, error) {
+	all, err := host.AwaitStreams(ctx, request.GetKnown())
+	list := each(all.List, func(s sdk.Stream) *pluginpb.AccountStream {
+		return &pluginpb.AccountStream{Id: s.ID, Account: []byte(s.Account), Reader: each(s.Reader, identity), Widened: s.Widened, Demoted: s.Demoted}
+	})
+	former := each(all.Former, func(f sdk.FormerSpace) *pluginpb.FormerSpace {
+		return &pluginpb.FormerSpace{Path: []byte(f.Path), Zxid: f.Zxid}
+	})
+	return &pluginpb.AccountStreams{Version: all.Version, Zxid: all.Zxid, List: list, Former: former}, err
+}
+
+func answerStreamOf(ctx context.Context, host sdk.CompleteHost, request *pluginpb.Maintain) (*pluginpb.LoginStream, error) {
+	s, err := host.StreamOf(ctx, each(request.GetOperator(), identityOf), request.GetAdd())
+	raw := func(path string) []byte { return []byte(path) }
+	return &pluginpb.LoginStream{Id: s.ID, OnDemand: s.OnDemand, Visible: s.Visible, Paths: each(s.Paths, raw), Lacks: each(s.Lacks, raw)}, err
 }

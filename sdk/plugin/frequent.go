@@ -2,7 +2,9 @@ package plugin
 
 import (
 	"bytes"
+	"math"
 	"reflect"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -250,4 +252,205 @@ func (r *fieldReader) statField(s *sdk.Stat) {
 	default:
 		r.failed = true
 	}
+}
+
+// Transactions are handled like operations. Frequent are those without details and revisions.
+
+// frequentChanges is the largest number of changes in a frequent transaction. A change takes far more memory than bytes.
+const frequentChanges = 64
+
+// encodeFrequentTransactions returns the frame of some transactions, or nil unless all of them are frequent ones.
+func encodeFrequentTransactions(id uint64, list []sdk.Transaction) []byte {
+	size := 16
+	for i := range list {
+		if list[i].Writer != nil {
+			return nil
+		}
+		for j := range list[i].Changes {
+			if c := &list[i].Changes[j]; c.Previous != nil || c.Counted != nil {
+				return nil
+			}
+		}
+		size += 8 + transactionSize(&list[i])
+	}
+	w := fieldWriter{make([]byte, 0, size)}
+	w.number(fieldID, int64(id))
+	w.nested(fieldTransactions, func() {
+		for i := range list {
+			w.nested(1, func() { w.transaction(&list[i]) })
+		}
+	})
+	return w.out
+}
+
+func (w *fieldWriter) transaction(t *sdk.Transaction) {
+	w.number(1, t.Zxid)
+	w.number(2, t.Time)
+	w.number(3, t.Session)
+	for i := range t.Changes {
+		w.nested(4, func() {
+			c := &t.Changes[i]
+			w.number(1, int64(c.Kind))
+			w.text(2, c.Path)
+			w.data(3, c.Data)
+			w.number(4, int64(c.Version))
+			w.number(5, c.Owner)
+			w.number(6, int64(protowire.EncodeBool(c.Private)))
+			w.number(9, int64(protowire.EncodeBool(c.InSpace)))
+		})
+	}
+}
+
+// transactions reads the body of a frame of transactions.
+func (r *fieldReader) transactions() []sdk.Transaction {
+	n := r.count()
+	if r.failed = r.failed || n == 0 || n > batch; r.failed { // no host sends that
+		return nil
+	}
+	list := make([]sdk.Transaction, 0, n)
+	r.nested(func() {
+		r.failed = r.field != 1
+		list = append(list, sdk.Transaction{})
+		r.nested(func() { r.transactionField(&list[len(list)-1]) })
+	})
+	return list
+}
+
+func (r *fieldReader) transactionField(t *sdk.Transaction) {
+	switch {
+	case r.field == 1:
+		t.Zxid = r.number()
+	case r.field == 2:
+		t.Time = r.number()
+	case r.field == 3:
+		t.Session = r.number()
+	case r.field == 4 && len(t.Changes) < frequentChanges:
+		t.Changes = append(t.Changes, sdk.Change{})
+		r.nested(func() { r.changeField(&t.Changes[len(t.Changes)-1]) })
+	default:
+		r.failed = true
+	}
+}
+
+func (r *fieldReader) changeField(c *sdk.Change) {
+	switch r.field {
+	case 1:
+		c.Kind = sdk.ChangeKind(r.number())
+	case 2:
+		c.Path = string(r.bytes())
+	case 3:
+		c.Data = bytes.Clone(r.bytes()) // a frontend that keeps it must not keep the whole frame
+	case 4:
+		c.Version = int32(r.number())
+	case 5:
+		c.Owner = r.number()
+	case 6:
+		c.Private = r.number() != 0
+	case 9:
+		c.InSpace = r.number() != 0
+	default:
+		r.failed = true
+	}
+}
+
+// fieldWriter appends fields in protobuf's wire format. Like generated code, it leaves out numbers and texts that are zero.
+type fieldWriter struct{ out []byte }
+
+func (w *fieldWriter) number(field protowire.Number, v int64) {
+	if v != 0 {
+		w.out = protowire.AppendVarint(protowire.AppendTag(w.out, field, protowire.VarintType), uint64(v))
+	}
+}
+
+// zigzag appends a sint32 or a sint64.
+func (w *fieldWriter) zigzag(field protowire.Number, v int64) {
+	w.number(field, int64(protowire.EncodeZigZag(v)))
+}
+
+func (w *fieldWriter) text(field protowire.Number, v string) {
+	if v != "" {
+		w.out = protowire.AppendString(protowire.AppendTag(w.out, field, protowire.BytesType), v)
+	}
+}
+
+// data appends optional bytes, also empty ones, unless they are nil.
+func (w *fieldWriter) data(field protowire.Number, v []byte) {
+	if v != nil {
+		w.out = protowire.AppendBytes(protowire.AppendTag(w.out, field, protowire.BytesType), v)
+	}
+}
+
+// nested appends a message, whose fields write appends. It leaves one byte for the length, and adds more if needed.
+func (w *fieldWriter) nested(field protowire.Number, write func()) {
+	w.out = append(protowire.AppendTag(w.out, field, protowire.BytesType), 0)
+	start := len(w.out)
+	write()
+	var length [10]byte
+	w.out = slices.Replace(w.out, start-1, start, protowire.AppendVarint(length[:0], uint64(len(w.out)-start))...)
+}
+
+// fieldReader reads fields in protobuf's wire format. It fails at the first one that it cannot read, and reads no more.
+type fieldReader struct {
+	rest   []byte // of the message that is being read
+	failed bool
+
+	field protowire.Number // the one that next has found
+	kind  protowire.Type
+}
+
+// next reads the tag of the next field, and reports whether there is one. The caller then reads its value, or fails.
+func (r *fieldReader) next() bool {
+	if r.failed || len(r.rest) == 0 {
+		return false
+	}
+	var n int
+	r.field, r.kind, n = protowire.ConsumeTag(r.rest)
+	return r.skip(n, r.kind)
+}
+
+// skip passes n bytes that protowire has read, if it could and the field is of this kind.
+func (r *fieldReader) skip(n int, kind protowire.Type) bool {
+	if r.failed = r.failed || n < 0 || r.kind != kind; !r.failed {
+		r.rest = r.rest[n:]
+	}
+	return !r.failed
+}
+
+func (r *fieldReader) number() int64 {
+	v, n := protowire.ConsumeVarint(r.rest)
+	r.skip(n, protowire.VarintType)
+	return int64(v)
+}
+
+func (r *fieldReader) zigzag32() int32 {
+	return int32(protowire.DecodeZigZag(uint64(r.number()) & math.MaxUint32))
+}
+
+func (r *fieldReader) zigzag64() int64 { return protowire.DecodeZigZag(uint64(r.number())) }
+
+// bytes returns a part of the input, not a copy.
+func (r *fieldReader) bytes() []byte {
+	v, n := protowire.ConsumeBytes(r.rest)
+	r.skip(n, protowire.BytesType)
+	return slices.Clip(v)
+}
+
+// nested reads a message, and calls read for each of its fields.
+func (r *fieldReader) nested(read func()) {
+	inner := r.bytes()
+	outer := r.rest
+	for r.rest = inner; r.next(); {
+		read()
+	}
+	r.rest = outer
+}
+
+// count returns the number of fields in the message that nested would read, if they are messages too. It reads nothing.
+func (r *fieldReader) count() (n int) {
+	ahead := *r
+	ahead.nested(func() {
+		ahead.bytes()
+		n++
+	})
+	return n
 }

@@ -1,7 +1,22 @@
 package plugin
 
 import (
+	"bufio"
 	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"math/big"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
 
 	goplugin "github.com/hashicorp/go-plugin"
 	"google.golang.org/grpc"
@@ -51,4 +66,108 @@ func (d *definition) GRPCServer(_ *goplugin.GRPCBroker, grpcServer *grpc.Server)
 // GRPCClient implements goplugin.GRPCPlugin.
 func (d *definition) GRPCClient(_ context.Context, _ *goplugin.GRPCBroker, conn *grpc.ClientConn) (any, error) {
 	return pluginpb.NewFrontendClient(conn), nil
+}
+
+// maxOpening is where the first line on a plugin's standard output is cut: the handshake, with a certificate in it, is
+// shorter.
+const maxOpening = 8 << 10
+
+// mustServe is the remedy for a program that makes no handshake.
+const mustServe = "a frontend must call plugin.Serve or grove_frontend.serve"
+
+// noHandshake is the fault of a program that has written no line.
+const noHandshake = "ended before the handshake: " + mustServe + ", and the server's log has what it printed"
+
+// opening is the standard output of a process. The first line is the handshake, which goes to who reads it; the rest
+// is noise, and goes to the log. It is read by one goroutine.
+type opening struct {
+	pipe  io.Closer
+	in    *bufio.Reader
+	noise *lineLog
+
+	mu   sync.Mutex // guards line
+	line string     // the first one, once it was read
+	left []byte     // of it, not given out yet: used by the reader alone
+	read bool       // the first line was: likewise
+}
+
+func newOpening(pipe io.ReadCloser, noise *lineLog) *opening {
+	return &opening{pipe: pipe, in: bufio.NewReaderSize(pipe, maxOpening), noise: noise}
+}
+
+// Read implements io.Reader: the first line, and its end when everything else was logged.
+func (o *opening) Read(p []byte) (int, error) {
+	if !o.read {
+		o.first()
+	}
+	if len(o.left) > 0 {
+		n := copy(p, o.left)
+		o.left = o.left[n:]
+		return n, nil
+	}
+	_, err := o.in.WriteTo(o.noise)
+	if err == nil {
+		err = io.EOF
+	}
+	return 0, err
+}
+
+func (o *opening) first() {
+	line, _ := o.in.ReadSlice('\n') // what is wrong with the pipe is seen when the rest is read
+	o.read, o.left = true, append([]byte(strings.TrimRight(string(line), "\r\n")), '\n')
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.line = string(o.left[:len(o.left)-1])
+}
+
+// Close implements io.Closer.
+func (o *opening) Close() error { return o.pipe.Close() }
+
+// fault says what was wrong with the handshake, or nothing when it can be read: then something else was.
+func (o *opening) fault() string {
+	o.mu.Lock()
+	line := o.line
+	o.mu.Unlock()
+	parts := strings.Split(line, "|")
+	switch {
+	case line == "":
+		return noHandshake
+	case len(parts) < 5 || parts[0] != strconv.Itoa(goPlugin):
+		return fmt.Sprintf("wrote %.80q to standard output before the handshake: %s, and print nothing before that", line, mustServe)
+	case parts[1] != strconv.Itoa(version):
+		return fmt.Sprintf("speaks version %.20q of the protocol, this server speaks %d", parts[1], version)
+	case parts[4] != "grpc":
+		return fmt.Sprintf("speaks %.20q, not grpc", parts[4])
+	}
+	return ""
+}
+
+// clientTLS makes a certificate for the connection to one process, and the setting of TLS that presents it. go-plugin adds
+// the certificate that the process sends in the handshake. go-plugin's own AutoMTLS makes keys on the curve P-521, which
+// BoringSSL refuses, and with it every program that uses grpcio from PyPI.
+func clientTLS() (config *tls.Config, certificate []byte, err error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
+	if err != nil {
+		return nil, nil, err
+	}
+	const host = "localhost" // what go-plugin's server has in its certificate, too
+	template := &x509.Certificate{
+		SerialNumber: serial, Subject: pkix.Name{CommonName: host, Organization: []string{"Grove"}}, DNSNames: []string{host},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(30, 0, 0), // a process runs as long as its server
+		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, nil, err
+	}
+	return &tls.Config{
+		Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}},
+		MinVersion:   tls.VersionTLS12,
+		ServerName:   host,
+	}, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
 }

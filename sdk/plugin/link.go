@@ -2,10 +2,15 @@ package plugin
 
 import (
 	"context"
+	"fmt"
+	"iter"
 	"runtime"
 	"sync"
 	"sync/atomic"
 
+	"google.golang.org/protobuf/proto"
+
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
@@ -161,4 +166,137 @@ func (l *link) read(handle func(delivery) error) error {
 			return err
 		}
 	}
+}
+
+// elementOverhead is what an element of a packet takes beside its bytes, at most.
+const elementOverhead = 8
+
+// pack lays encoded frames into packets of at most packetSize. A frame that does not fit is cut, and goes on as
+// the first element of the next packet.
+func pack(frames [][]byte) iter.Seq[*pluginpb.Packet] {
+	return func(yield func(*pluginpb.Packet) bool) {
+		packet, room := &pluginpb.Packet{}, packetSize
+		for _, frame := range frames {
+			for len(frame)+elementOverhead > room {
+				cut := max(room-elementOverhead, 0)
+				packet.Frames, packet.More = append(packet.Frames, frame[:cut]), true
+				if !yield(packet) {
+					return
+				}
+				packet, room, frame = &pluginpb.Packet{}, packetSize, frame[cut:]
+			}
+			packet.Frames = append(packet.Frames, frame)
+			room -= len(frame) + elementOverhead
+		}
+		if len(packet.Frames) > 0 {
+			yield(packet)
+		}
+	}
+}
+
+// assembly puts cut frames together again.
+type assembly struct {
+	part []byte
+	hold sdk.Hold // has the size of part; nil in a plugin
+}
+
+func (a *assembly) keep(part []byte) {
+	if a.part = part; a.hold != nil {
+		a.hold.Note(sdk.ForRequest, len(part))
+	}
+}
+
+// add calls handle with every frame that the packet completes.
+func (a *assembly) add(packet *pluginpb.Packet, handle func(encoded []byte) error) error {
+	for i, element := range packet.GetFrames() {
+		if len(a.part)+len(element) > maxFrame {
+			return fmt.Errorf("frame of more than %d bytes", maxFrame)
+		}
+		if packet.GetMore() && i == len(packet.GetFrames())-1 {
+			a.keep(append(a.part, element...))
+			return nil
+		}
+		if len(a.part) > 0 {
+			element = append(a.part, element...)
+			a.keep(nil)
+		}
+		if err := handle(element); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// delivery is a decoded frame, with what it cost its sender's window. It has something frequent, or a frame.
+type delivery struct {
+	id           uint64
+	cost         int
+	submit       *submission
+	messages     []sdk.Message
+	transactions []sdk.Transaction
+	frame        *pluginpb.Frame
+}
+
+// submission is an operation of a session.
+type submission struct {
+	cookie uint64
+	op     sdk.Op
+}
+
+// encode makes the bytes of a frame; their number is what the frame costs a window.
+func encode(frame *pluginpb.Frame) ([]byte, error) {
+	encoded, err := proto.Marshal(frame)
+	if err != nil {
+		return nil, fmt.Errorf("encode frame: %w", err)
+	}
+	return limited(encoded)
+}
+
+// limited refuses a frame that the peer would refuse.
+func limited(encoded []byte) ([]byte, error) {
+	if len(encoded) > maxFrame {
+		return nil, fmt.Errorf("frame of %d bytes, more than %d", len(encoded), maxFrame)
+	}
+	return encoded, nil
+}
+
+func encodeSubmit(id, cookie uint64, o *sdk.Op) ([]byte, error) {
+	if encoded := encodeFrequentSubmit(id, cookie, o); encoded != nil {
+		return limited(encoded)
+	}
+	return encode(&pluginpb.Frame{Id: id, Body: &pluginpb.Frame_Submit{Submit: &pluginpb.Submit{Cookie: cookie, Op: op(o)}}})
+}
+
+func encodeMessages(id uint64, list []sdk.Message) ([]byte, error) {
+	if encoded := encodeFrequentMessages(id, list); encoded != nil {
+		return limited(encoded)
+	}
+	messages := make([]*pluginpb.Message, len(list))
+	for i := range list {
+		messages[i] = message(&list[i])
+	}
+	return encode(&pluginpb.Frame{Id: id, Body: &pluginpb.Frame_Messages{Messages: &pluginpb.Messages{Messages: messages}}})
+}
+
+// decode reads a frame of the peer. The result may refer to encoded.
+func decode(encoded []byte) (delivery, error) {
+	if d, ok := decodeFrequent(encoded); ok {
+		return d, nil
+	}
+	return decodeAny(encoded)
+}
+
+// decodeAny reads a frame with the generated code.
+func decodeAny(encoded []byte) (delivery, error) {
+	frame := new(pluginpb.Frame)
+	if err := proto.Unmarshal(encoded, frame); err != nil {
+		return delivery{}, fmt.Errorf("decode frame: %w", err)
+	}
+	d := delivery{id: frame.GetId(), cost: len(encoded)}
+	if submit := frame.GetSubmit(); submit != nil {
+		d.submit = &submission{submit.GetCookie(), opOf(submit.GetOp())}
+	} else {
+		d.frame = frame
+	}
+	return d, nil
 }

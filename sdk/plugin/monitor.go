@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -110,6 +111,109 @@ func checkMetric(m *pluginpb.Metric) error {
 		case value == "":
 			delete(m.Labels, name)
 		}
+	}
+	return nil
+}
+
+// reportWait is how long a plugin waits for its frontend before it reports that the frontend does not answer.
+const reportWait = time.Second
+
+// monitorServer is the plugin's end of the service Monitor. It asks the frontend in a goroutine, so that it can answer the
+// host while the frontend hangs. That goroutine ends when the frontend has answered.
+type monitorServer struct {
+	pluginpb.UnimplementedMonitorServer
+	frontend sdk.Frontend
+	life     context.Context // ends with the frontend
+
+	mu      sync.Mutex                 // guards pending, and lets one Report run at a time
+	pending chan *pluginpb.ReportReply // gets the answer to the open question; nil if there is none
+}
+
+// Report implements pluginpb.MonitorServer.
+func (r *monitorServer) Report(context.Context, *pluginpb.ReportRequest) (*pluginpb.ReportReply, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.pending == nil {
+		answer := make(chan *pluginpb.ReportReply, 1)
+		r.pending = answer
+		go func() { answer <- r.ask() }()
+	}
+	select {
+	case reply := <-r.pending:
+		r.pending = nil
+		return reply, nil
+	case <-time.After(reportWait):
+		return &pluginpb.ReportReply{Problem: "the frontend does not answer its health check"}, nil
+	}
+}
+
+// ask collects the frontend's health and metrics. It also calls Ready, and so finds a deadlock in many a frontend that has
+// no health check.
+func (r *monitorServer) ask() *pluginpb.ReportReply {
+	reply := new(pluginpb.ReportReply)
+	ready := readiness(r.frontend).GetWhyNot() == ""
+	if checker, ok := r.frontend.(sdk.HealthChecker); ok && ready {
+		if err := checker.CheckHealth(r.life); err != nil {
+			reply.Problem = "the health check fails: " + clean(err.Error())
+		}
+	}
+	if meter, ok := r.frontend.(sdk.Meter); ok {
+		metrics := meter.Metrics()
+		reply.Metrics = each(metrics[:min(len(metrics), maxMetrics+1)], metric) // the extra one makes the host warn
+	}
+	return reply
+}
+
+func metric(m sdk.Metric) *pluginpb.Metric {
+	labels := make(map[string]string, len(m.Labels))
+	for name, value := range m.Labels {
+		labels[clean(name)] = clean(value)
+	}
+	return &pluginpb.Metric{Name: clean(m.Name), Labels: labels, Value: m.Value}
+}
+
+// A Watchdog finds handlers that hang. A frontend that embeds it is an [sdk.HealthChecker]. The zero value is ready for use,
+// by many goroutines.
+type Watchdog struct {
+	mu      sync.Mutex // guards running
+	running map[*time.Time]struct{}
+}
+
+// Begin tells the watchdog that a handler begins a request. The handler uses the returned context, which ends after limit,
+// and calls done when it has finished. So a handler that waits for a slow server returns in time, and only one that ignores
+// its context counts as hung.
+func (w *Watchdog) Begin(ctx context.Context, limit time.Duration) (_ context.Context, done func()) {
+	deadline := new(time.Now().Add(limit))
+	ctx, cancel := context.WithDeadline(ctx, *deadline)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.running == nil {
+		w.running = make(map[*time.Time]struct{})
+	}
+	w.running[deadline] = struct{}{}
+	return ctx, func() {
+		cancel()
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		delete(w.running, deadline)
+	}
+}
+
+// watchdogGrace is the time that a handler has to return after its deadline.
+const watchdogGrace = 2 * time.Second
+
+// CheckHealth implements sdk.HealthChecker. It returns an error while a handler runs long after its deadline.
+func (w *Watchdog) CheckHealth(context.Context) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	hung := 0
+	for deadline := range w.running {
+		if time.Since(*deadline) > watchdogGrace {
+			hung++
+		}
+	}
+	if hung > 0 {
+		return fmt.Errorf("handlers hang: %d", hung)
 	}
 	return nil
 }

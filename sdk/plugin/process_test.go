@@ -3,172 +3,144 @@
 package plugin
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
 	"errors"
-	"flag"
-	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
-	"strconv"
-	"sync"
+	"path/filepath"
+	"strings"
 	"testing"
-	"time"
 
-	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/plugin/internal/errorline"
 )
 
-// TestMain makes this binary a plugin, or a host of one, when it is started with these words.
-func TestMain(m *testing.M) {
-	if err := flag.Set("test.parallel", "16"); err != nil { // the parallel tests wait for timeouts; -parallel overrides this
-		panic(err)
-	}
-	if len(os.Args) < 2 {
-		os.Exit(m.Run())
-	}
-	switch os.Args[1] {
-	case "plugin":
-		Serve(&testFrontend{})
-	case "suite":
-		Serve(&suiteFrontend{run: m.Run})
-	case "benched":
-		Serve(newBenched(os.Args[2], os.Args[3]))
-	case "hostile":
-		serveHostile(os.Args[2])
-	case "garbage":
-		fmt.Println("hello, I am no plugin")
-		_, _ = io.Copy(io.Discard, os.Stdin)
-	case "host of script":
-		fmt.Println(New(Command{Path: "bash", Args: os.Args[2:], Settings: []byte("{}")}).Serve(context.Background(), &fakeCore{}))
-		os.Exit(1)
-	case "host":
-		hostOf(os.Args[2])
-	}
-	os.Exit(m.Run())
-}
-
-// testFrontend does what its settings say.
-type testFrontend struct {
-	settings
-	mu    sync.Mutex // guards where
-	where string
-}
-
-type settings struct {
-	Report string `json:"report"` // address to connect to for as long as the process lives
-	Fail   string `json:"fail"`   // what Serve returns at once
-	Print  bool   `json:"print"`
-	Echo   int    `json:"echo"` // operations to send through a session
-	Bad    bool   `json:"bad"`
-	Panic  string `json:"panic"` // the method that panics
-}
-
-func (f *testFrontend) Name() string { return "test" }
-
-func (f *testFrontend) Configure(raw []byte) error {
-	if err := json.Unmarshal(raw, &f.settings); err != nil {
-		return err
-	}
-	if f.Panic == "Configure" {
-		panic("no port")
-	}
-	if f.Bad {
-		return errors.New("bad: must not be set")
-	}
-	return nil
-}
-
-func (f *testFrontend) Ready() (string, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.where == "" {
-		return "", errors.New("not yet")
-	}
-	return f.where, nil
-}
-
-func (f *testFrontend) Serve(ctx context.Context, host sdk.Host) error {
-	if f.Panic == "Serve" {
-		go panic("no port")
-	}
-	if f.Fail != "" {
-		return errors.New(f.Fail)
-	}
-	if f.Print {
-		fmt.Println("on stdout\nmore")
-		fmt.Fprintln(os.Stderr, "on stderr")
-		slog.Warn("in the log", "answer", 42)
-	}
-	if f.Report != "" {
-		conn, err := net.Dial("tcp", f.Report)
-		if err != nil {
-			return err
-		}
-		// The process says its id and environment, and its end closes the connection.
-		fmt.Fprintln(conn, os.Getpid(), len(os.Environ()), os.Getenv("GROVE_SECRET"))
-	}
-	if err := f.echo(ctx, host); err != nil {
-		return err
-	}
-	f.mu.Lock()
-	f.where = "test://" + strconv.Itoa(f.Echo)
-	f.mu.Unlock()
-	<-ctx.Done()
-	return nil
-}
-
-func (f *testFrontend) echo(ctx context.Context, host sdk.Host) error {
-	session, err := host.Open(ctx, sdk.Login{Timeout: time.Second})
-	if err != nil {
-		return err
-	}
-	for i := range f.Echo {
-		if err := session.Submit(ctx, uint64(i), &sdk.Op{Kind: sdk.OpSetData, Path: "/a", Data: []byte{}}); err != nil {
-			return err
-		}
-	}
-	dst := make([]sdk.Message, 10)
-	for n := 0; n < f.Echo; {
-		k, err := session.Next(ctx, dst)
-		if err != nil {
-			return err
-		}
-		for _, m := range dst[:k] {
-			if m.Cookie != uint64(n) || m.Result.Data == nil {
-				return fmt.Errorf("reply %d: %+v", n, m)
+func TestFailedStartQuotesStandardError(t *testing.T) {
+	t.Parallel()
+	const traceback = "Traceback (most recent call last):\n  File \"/x/a.py\", line 9, in <module>\n    f()\n" +
+		"  File \"/x/a.py\", line 3, in f\n    import grpc\nModuleNotFoundError: No module named 'grpc'\n"
+	for name, test := range map[string]struct{ printed, end string }{
+		"traceback":       {traceback, `: "ModuleNotFoundError: No module named 'grpc' (/x/a.py, line 3, in f)"`},
+		"after traceback": {traceback + "bye\n\n", `: "bye"`},
+		"no newline":      {"one\ncan't open file 'a.py'", `: "can't open file 'a.py'"`},
+		"log record":      {`{"@level":"error","@message":"no port"}`, `: "no port"`},
+		"record's error":  {`{"@message":"cannot listen","error":"no port"}`, `: "cannot listen: no port"`},
+		"escape":          {"\x1b[2J", `: "\x1b[2J"`},
+		"too long":        {"one\n" + strings.Repeat("x", errorline.MaxLine+1), "(exit status 1)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			args := []string{"-c", `printf %s "$0" >&2; exit 1`, test.printed}
+			err := New(Command{Name: "lines", Path: "/bin/sh", Args: args, Log: quiet}).CheckSettings(t.Context())
+			if err == nil || !strings.HasSuffix(err.Error(), test.end) {
+				t.Errorf("%v, want the end %s", err, test.end)
 			}
-			n++
+		})
+	}
+}
+
+func TestCommandWithArgumentsPointsToArgs(t *testing.T) {
+	t.Parallel()
+	for path, want := range map[string]bool{"/x/python /x/cnt.py": true, "python3 cnt.py": true, "/x/python": false} {
+		client := New(Command{Name: "lines", Path: path, Log: quiet})
+		for _, err := range []error{client.CheckFile(), client.CheckSettings(t.Context())} {
+			if err == nil || strings.Contains(err.Error(), "arguments into args") != want {
+				t.Errorf("%s: %v", path, err)
+			}
 		}
 	}
-	return nil
 }
 
-// syncBuffer is a log that a test may read while it is written.
-type syncBuffer struct {
-	mu  sync.Mutex // guards buf
-	buf bytes.Buffer
+func TestNoiseAfterTheHandshakeIsLogged(t *testing.T) {
+	said := &syncBuffer{}
+	log := slog.New(slog.NewTextHandler(said, nil))
+	o := newOpening(io.NopCloser(strings.NewReader("1|1|unix|/x|grpc|\nnoise "+strings.Repeat("n", 2*maxOpening)+"\nmore")),
+		&lineLog{log: log, stream: "stdout"})
+	first, err := io.ReadAll(o)
+	if err != nil || string(first) != "1|1|unix|/x|grpc|\n" || o.fault() != "" {
+		t.Errorf("first line %q, %v, fault %q", first, err, o.fault())
+	}
+	if !strings.Contains(said.String(), "noise nnn") {
+		t.Errorf("log: %.200s", said)
+	}
 }
 
-func (b *syncBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.Write(p)
+// TestSweepRemovesWhatIsDeadAndOwn makes folders as hosts leave them, and looks which are left.
+func TestSweepRemovesWhatIsDeadAndOwn(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	if len(os.TempDir()) > maxBase() {
+		dir, err := os.MkdirTemp("/tmp", "sweep-")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = os.RemoveAll(dir) })
+		t.Setenv("TMPDIR", dir)
+	}
+	base := folderBase()
+	mkdir := func(name string, files ...string) string {
+		path := filepath.Join(base, name)
+		if err := os.Mkdir(path, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		for _, file := range files {
+			if err := os.WriteFile(filepath.Join(path, file), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return path
+	}
+	elsewhere := mkdir("elsewhere", markName, "precious")
+	dead, unmarked, other := mkdir(folderPrefix+"dead", markName, "socket"), mkdir(folderPrefix+"new", "."+markName), mkdir("plugin-x", markName)
+	link := filepath.Join(base, folderPrefix+"link")
+	if err := os.Symlink(elsewhere, link); err != nil {
+		t.Fatal(err)
+	}
+	stays := []string{elsewhere, filepath.Join(elsewhere, "precious"), unmarked, other, link}
+	if os.Geteuid() == 0 {
+		strangers := mkdir(folderPrefix+"stranger", markName)
+		if err := os.Chown(strangers, 12345, 12345); err != nil {
+			t.Fatal(err)
+		}
+		stays = append(stays, strangers)
+	}
+	first, err := newFolder("", quiet)
+	if err != nil {
+		t.Fatal(err)
+	}
+	second, err := newFolder("", quiet) // while the first is in use
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range append(stays, first.path, second.path) {
+		if _, err := os.Lstat(path); err != nil {
+			t.Errorf("is gone: %v", err)
+		}
+	}
+	if _, err := os.Lstat(dead); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("%s is there: %v", dead, err)
+	}
+	for _, f := range []*folder{first, second} {
+		if err := f.remove(); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
-func (b *syncBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.String()
-}
-
-// hostOf is a host process that serves a plugin until it is killed.
-func hostOf(report string) {
-	path, _ := os.Executable()
-	raw, _ := json.Marshal(settings{Report: report})
-	c := New(Command{Name: "orphan", Path: path, Args: []string{"plugin"}, Settings: raw, Log: quiet})
-	fmt.Println(c.Serve(context.Background(), &fakeCore{}))
-	os.Exit(1)
+// TestWithoutATemporaryFolder: a container may have no /tmp, and then the folder of the caller is used.
+func TestWithoutATemporaryFolder(t *testing.T) {
+	spare := t.TempDir()
+	t.Chdir(spare)
+	t.Setenv("TMPDIR", "/nowhere")
+	if _, err := newFolder("", quiet); err == nil || !strings.Contains(err.Error(), "TMPDIR") {
+		t.Errorf("without another folder: %v", err)
+	}
+	f, err := newFolder(spare, quiet)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(f.path) > 48 || !filepath.IsLocal(f.path) {
+		t.Errorf("the folder is %s", f.path)
+	}
+	if err := f.remove(); err != nil {
+		t.Error(err)
+	}
 }

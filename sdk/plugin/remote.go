@@ -4,7 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
@@ -246,4 +251,319 @@ func (r *remote) lose(err error) {
 func (c *call) finish(err error) {
 	c.up.end(err)
 	c.in.end(err)
+}
+
+// Admit implements sdk.Gate. The gate in the server does not see the memory of this process, so the client has no limits.
+func (r *remote) Admit(string, string, func(error)) sdk.Client {
+	return remoteClient{Client: sdk.Admit(nil, "", "", nil), remote: r}
+}
+
+// remoteClient is a client without limits that tells the server of the requests that the frontend refuses.
+type remoteClient struct {
+	sdk.Client
+	remote *remote
+}
+
+// RefuseLarge implements sdk.Client.
+func (c remoteClient) RefuseLarge(who []sdk.Identity, o *sdk.Op) *sdk.Rejection {
+	refused := &pluginpb.TooLarge{Identities: each(who, identity), Kind: int32(o.Kind), Path: []byte(o.Path)}
+	_ = c.remote.link.tell(c.remote.life, &pluginpb.Frame{Body: &pluginpb.Frame_TooLarge{TooLarge: refused}}) // the server may be gone
+	return c.Client.RefuseLarge(who, o)
+}
+
+// session is a session that the core serves on the other side of the border.
+type session struct {
+	remote *remote
+	call   *call
+	info   sdk.SessionInfo
+	got    received[sdk.Message] // used by the receiver alone
+}
+
+var _ sdk.Session = (*session)(nil)
+
+func newSession(r *remote, c *call, opened *pluginpb.Opened) *session {
+	s := &session{remote: r, call: c}
+	s.got = received[sdk.Message]{remote: r, call: c, open: messagesOf, debt: debt{portion: messageCredit}}
+	s.info = sdk.SessionInfo{ID: opened.GetSessionId(), Timeout: time.Duration(opened.GetTimeoutNanos()), ReadOnly: opened.GetReadOnly()}
+	copy(s.info.Password[:], opened.GetPassword())
+	return s
+}
+
+// Info implements sdk.Session.
+func (s *session) Info() sdk.SessionInfo { return s.info }
+
+// Submit implements sdk.Session. It waits while more is under way than the core wants to hold.
+func (s *session) Submit(ctx context.Context, cookie uint64, o *sdk.Op) error {
+	encoded, err := encodeSubmit(s.call.id, cookie, o)
+	if err != nil {
+		return err
+	}
+	if err := s.call.up.wait(ctx); err != nil {
+		return err
+	}
+	s.call.up.take(len(encoded))
+	if err := s.remote.link.send(ctx, encoded); err != nil {
+		s.call.up.give(len(encoded))
+		return err
+	}
+	return nil
+}
+
+// Next implements sdk.Session.
+func (s *session) Next(ctx context.Context, dst []sdk.Message) (int, error) {
+	return s.got.next(ctx, dst)
+}
+
+// Close implements sdk.Session.
+func (s *session) Close() error {
+	s.remote.forget(s.call)
+	s.call.finish(sdk.ErrSessionClosed)
+	return nil
+}
+
+func messagesOf(d delivery) []sdk.Message {
+	if d.frame == nil {
+		return d.messages
+	}
+	return each(d.frame.GetMessages().GetMessages(), messageOf)
+}
+
+// feed is a feed that the core serves on the other side of the border.
+type feed struct {
+	remote *remote
+	call   *call
+	got    received[sdk.Transaction]
+}
+
+var _ sdk.Feed = (*feed)(nil)
+
+func newFeed(r *remote, c *call) *feed {
+	return &feed{remote: r, call: c, got: received[sdk.Transaction]{remote: r, call: c, open: transactionsOf}}
+}
+
+// Next implements sdk.Feed.
+func (f *feed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
+	return f.got.next(ctx, dst)
+}
+
+// Close implements sdk.Feed.
+func (f *feed) Close() error {
+	f.remote.forget(f.call)
+	f.call.finish(errFeedClosed)
+	return nil
+}
+
+var errFeedClosed = &crossed{text: "feed is closed"}
+
+func transactionsOf(d delivery) []sdk.Transaction {
+	if d.frame == nil {
+		return d.transactions
+	}
+	return each(d.frame.GetTransactions().GetTransactions(), transactionOf)
+}
+
+// snapshot is a snapshot that the core serves on the other side of the border.
+type snapshot struct {
+	remote *remote
+	call   *call
+	zxid   int64
+	got    received[sdk.Change]
+}
+
+var _ sdk.Snapshot = (*snapshot)(nil)
+
+func newSnapshot(r *remote, c *call, zxid int64) *snapshot {
+	return &snapshot{remote: r, call: c, zxid: zxid, got: received[sdk.Change]{remote: r, call: c, open: changesOf}}
+}
+
+// Zxid implements sdk.Snapshot.
+func (s *snapshot) Zxid() int64 { return s.zxid }
+
+// Next implements sdk.Snapshot. The end is io.EOF itself, as readers compare it.
+func (s *snapshot) Next(ctx context.Context, dst []sdk.Change) (int, error) {
+	n, err := s.got.next(ctx, dst)
+	if errors.Is(err, io.EOF) {
+		err = io.EOF
+	}
+	return n, err
+}
+
+// Close implements sdk.Snapshot.
+func (s *snapshot) Close() error {
+	s.remote.forget(s.call)
+	s.call.finish(errSnapshotClosed)
+	return nil
+}
+
+var errSnapshotClosed = &crossed{text: "snapshot is closed"}
+
+func changesOf(d delivery) []sdk.Change {
+	return each(d.frame.GetChanges().GetChanges(), changeOf)
+}
+
+var (
+	errOldServer = fmt.Errorf("the server cannot log in the clients of a plugin; it needs a release after 0.3.0: %w", sdk.CodeUnimplemented)
+	errManyCalls = fmt.Errorf("%w: the plugin has too many logins and requests for rights open", sdk.ErrNotServing)
+)
+
+// remoteLogins is the plugin's end of sdk.Authenticator.
+type remoteLogins struct {
+	remote *remote
+	cost   atomic.Int64 // of the open calls; see maxLoginCost
+
+	asking    chan struct{} // a token in it guards supported
+	supported bool          // the server has said that it answers
+
+	mu    sync.Mutex             // guards waits, and the callers of each
+	waits map[string]*rightsWait // by their request
+}
+
+// rightsWait is one request for rights, which all callers with the same question share. Its goroutine ends with the answer,
+// or when the last caller has left.
+type rightsWait struct {
+	callers int
+	cancel  context.CancelFunc
+	done    chan struct{} // closed when rights and err are set
+	rights  *pluginpb.Rights
+	err     error
+}
+
+// LogIn implements sdk.Authenticator.
+func (l *remoteLogins) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
+	request := &pluginpb.LogIn{
+		User: []byte(c.User), Secret: []byte(c.Secret), Address: []byte(c.Address), AccountsOnly: c.AccountsOnly, Keys: []byte(c.Keys),
+	}
+	if c.Link != (sdk.Identity{}) {
+		request.Link = identity(c.Link)
+	}
+	answer, err := askLogins(ctx, l, &pluginpb.Frame{Body: &pluginpb.Frame_LogIn{LogIn: request}}, (*pluginpb.Frame).GetLoggedIn)
+	if errors.Is(err, errOldServer) && c.AccountsOnly && c.User != "" { // so the frontend's own users still get in
+		err = fmt.Errorf("%w: %w", sdk.ErrNoAccount, err)
+	}
+	return each(answer.GetIdentities(), identityOf), err
+}
+
+// AwaitRights implements sdk.Authenticator.
+func (l *remoteLogins) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
+	var w *rightsWait
+	if request := (&pluginpb.AwaitRights{Identities: each(who, identity), Known: known}); known == 0 {
+		w = new(rightsWait) // an answer that is on its way may be older than this call
+		w.rights, w.err = l.askRights(ctx, request)
+	} else {
+		key := fmt.Sprintf("%d %q", known, who)
+		w = l.join(key, request)
+		defer l.leave(key, w)
+		select {
+		case <-w.done:
+		case <-ctx.Done():
+			return sdk.Rights{}, ctx.Err()
+		}
+	}
+	subtrees := each(w.rights.GetSubtrees(), func(s *pluginpb.SubtreePerm) sdk.SubtreePerm {
+		return sdk.SubtreePerm{Path: string(s.GetPath()), Perms: sdk.Perm(s.GetPerms())}
+	})
+	keys := each(w.rights.GetKeys(), func(k *pluginpb.KeyPerm) sdk.KeyPerm {
+		span := sdk.KeySpan{Start: string(k.GetStart()), End: string(k.GetEnd())}
+		return sdk.KeyPerm{Root: sdk.KeyRoot(k.GetRoot()), Span: span, Perms: sdk.Perm(k.GetPerms())}
+	})
+	return sdk.Rights{
+		Version: w.rights.GetVersion(), Subtrees: subtrees, Keys: keys, Admin: w.rights.GetAdmin(),
+		SpaceRemoved: w.rights.GetSpaceRemoved(), Changes: w.rights.GetChanges(),
+	}, w.err
+}
+
+func (l *remoteLogins) askRights(ctx context.Context, request *pluginpb.AwaitRights) (*pluginpb.Rights, error) {
+	return askLogins(ctx, l, &pluginpb.Frame{Body: &pluginpb.Frame_AwaitRights{AwaitRights: request}}, (*pluginpb.Frame).GetRights)
+}
+
+// join adds a caller to the open request for a question, which it sends if there is none.
+func (l *remoteLogins) join(key string, request *pluginpb.AwaitRights) *rightsWait {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	w := l.waits[key]
+	if w == nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		w = &rightsWait{cancel: cancel, done: make(chan struct{})}
+		l.waits[key] = w
+		go func() {
+			w.rights, w.err = l.askRights(ctx, request)
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.end(key, w)
+			close(w.done)
+		}()
+	}
+	w.callers++
+	return w
+}
+
+func (l *remoteLogins) leave(key string, w *rightsWait) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if w.callers--; w.callers == 0 {
+		l.end(key, w)
+	}
+}
+
+// end makes later callers send a request of their own. The caller holds mu.
+func (l *remoteLogins) end(key string, w *rightsWait) {
+	if w.cancel(); l.waits[key] == w {
+		delete(l.waits, key)
+	}
+}
+
+// askLogins is askOnce for a frame that older servers ignore, and for which a caller would wait for ever.
+func askLogins[T any](ctx context.Context, l *remoteLogins, request *pluginpb.Frame, get func(*pluginpb.Frame) *T) (*T, error) {
+	cost := int64(loginOverhead + proto.Size(request))
+	defer l.cost.Add(-cost)
+	if l.cost.Add(cost) > maxLoginCost {
+		return nil, errManyCalls
+	}
+	if err := l.checkServer(ctx); err != nil {
+		return nil, err
+	}
+	return askOnce(ctx, l.remote, request, get)
+}
+
+// checkServer returns an error unless the server answers the frames of logins.
+func (l *remoteLogins) checkServer(ctx context.Context) error {
+	select {
+	case l.asking <- struct{}{}:
+		defer func() { <-l.asking }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if l.supported {
+		return nil
+	}
+	now, err := l.remote.status(ctx)
+	if l.supported = now.GetHasLogins(); err == nil && !l.supported {
+		return errOldServer
+	}
+	return err
+}
+
+// AwaitStreams implements sdk.StreamKeeper.
+func (r *remote) AwaitStreams(ctx context.Context, known uint64) (sdk.Streams, error) {
+	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_AWAIT_STREAMS, Known: known})
+	all := answer.GetStreams()
+	list := each(all.GetList(), func(s *pluginpb.AccountStream) sdk.Stream {
+		return sdk.Stream{
+			ID: s.GetId(), Account: string(s.GetAccount()), Reader: each(s.GetReader(), identityOf), Widened: s.GetWidened(), Demoted: s.GetDemoted(),
+		}
+	})
+	former := each(all.GetFormer(), func(f *pluginpb.FormerSpace) sdk.FormerSpace {
+		return sdk.FormerSpace{Path: string(f.GetPath()), Zxid: f.GetZxid()}
+	})
+	return sdk.Streams{Version: all.GetVersion(), Zxid: all.GetZxid(), List: list, Former: former}, err
+}
+
+// StreamOf implements sdk.StreamKeeper.
+func (r *remote) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (sdk.LoginStream, error) {
+	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_STREAM_OF, Operator: each(who, identity), Add: add})
+	s := answer.GetLoginStream()
+	text := func(path []byte) string { return string(path) }
+	return sdk.LoginStream{
+		ID: s.GetId(), OnDemand: s.GetOnDemand(), Visible: s.GetVisible(), Paths: each(s.GetPaths(), text), Lacks: each(s.GetLacks(), text),
+	}, err
 }
