@@ -26,15 +26,15 @@
 //
 // A Tree is a set of tables, and keeps them in step when a node comes, changes or goes (tree.go).
 //
-//   - nodeTable has the nodes and their hierarchy (nodetable.go, family.go).
-//   - ownerTable has the ephemeral nodes of each session (owners.go).
+//   - nodeTable has the nodes and their hierarchy (node.go).
+//   - ownerTable has the ephemeral nodes of each session (session.go).
 //   - expiryTable has the containers and the times to live (expiry.go), and holderTable the nodes of each lease
-//     (holder.go).
+//     (lease.go).
 //   - counterTable has the revisions of counted subtrees (counter.go), and quotaTable the limits (quota.go).
 //   - layers has the earlier states that images need (layer.go).
 //
 // Each kind of request has a type that lives as long as the request: reader (read.go), write (write.go), replay for the
-// transactions of a ZooKeeper ensemble (foreign.go), lister for long lists of children (prepare.go), and encoder and
+// transactions of a ZooKeeper ensemble (foreign.go), lister for long lists of children (list.go), and encoder and
 // decoder for snapshots (snapshot.go, load.go).
 //
 // # Memory
@@ -42,7 +42,7 @@
 // A million nodes must need little memory and almost no work in a garbage collection. So a node is 48 bytes without a
 // pointer. Nodes lie in pages and have numbers (node.go, pages.go). Names and data lie in blocks of 64 KiB, which are only
 // appended to, and are emptied when a third is waste (records.go). The versions and the stamp of the last write lie beside
-// the data (revision.go). A node is found by the number of its parent and its name, in one hash table that grows in small
+// the data (node.go). A node is found by the number of its parent and its name, in one hash table that grows in small
 // steps (index.go). Properties that few nodes have (children, an owner, an expiry, a special ACL) are stored separately. The
 // benchmark Memory measures what a node takes.
 //
@@ -68,16 +68,16 @@
 // # Leases of clients
 //
 // A client's lease is a node with a time to live below sdk.LeasesRoot, and a renewal in the log sets its data. The table of
-// holders says which nodes are attached to it (holder.go). An expiry is what makes any node a container or gives it a time
+// holders says which nodes are attached to it (lease.go). An expiry is what makes any node a container or gives it a time
 // to live.
 //
 // # Counted subtrees
 //
 // The table of counters holds the revisions of each counted subtree (counter.go); see sdk.OpCountRevisions. A transaction
-// notes its effects there, and gives out the revisions when it has succeeded (tally.go).
+// notes its effects there, and gives out the revisions when it has succeeded.
 //
-// Each counted subtree has an index of its keys (keyindex.go), which a KeyView or a KeyImage reads (keyview.go). For
-// sdk.OpKeys, core/internal/keys evaluates the transaction on the view, and the tree makes the writes (keywrite.go).
+// Each counted subtree has an index of its keys (keys.go), which a KeyView or a KeyImage reads. For
+// sdk.OpKeys, core/internal/keys evaluates the transaction on the view, and the tree makes the writes.
 //
 // # Quotas
 //
@@ -96,10 +96,10 @@
 //   - An open ACL below /zookeeper/quota leaves the decision to the nodes above (MayChangeQuotas).
 //
 // Each parent also counts the names and ACLs below it, which Load computes again. CountEverything lets these counts decide,
-// from feature level 4 on (limits.go):
+// from feature level 4 on:
 //
 //   - totalHardLimit limits data, names and ACLs together, and the stats node then has that total too.
 //   - Without it, byteHardLimit also bounds names and ACLs that are unusually long.
 //   - The ACL of a lease has a limit in bytes.
-//   - Unless the root is closed, a superuser's quotas and the setting are read-only for others (quotaaccess.go).
+//   - Unless the root is closed, a superuser's quotas and the setting are read-only for others.
 package tree

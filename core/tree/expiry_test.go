@@ -135,3 +135,85 @@ func BenchmarkSweepable(b *testing.B) {
 		})
 	}
 }
+
+// An ephemeral node with a time to live goes with its session, or when its time has come.
+func TestEphemeralLeases(t *testing.T) {
+	tree := New()
+	owner := Actor{Session: 7}
+	timed := func(path string) sdk.Op {
+		return sdk.Op{Kind: sdk.OpCreateTTL, Path: path, Mode: sdk.ModeEphemeralTTL, TTL: 1}
+	}
+	mustWrite(t, tree, owner, timed("/a"))
+	mustWrite(t, tree, owner, timed("/b"))
+	mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpCreateTTL, Path: "/c", Mode: sdk.ModeTTL, TTL: 1})
+
+	failing := sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{
+		{Kind: sdk.OpDelete, Path: "/a", Version: sdk.AnyVersion}, timed("/d"), {Kind: sdk.OpCheck, Path: "/none", Version: 0},
+	}}
+	for i := range failing.Ops {
+		failing.Ops[i].ACL = sdk.OpenACL()
+	}
+	tree.Write(Stamp{Zxid: 50, Time: 1}, owner, &failing, nil)
+	if tree.EphemeralLeases() != 2 || tree.Leases() != 3 {
+		t.Errorf("%d ephemeral leases of %d after a multi that failed", tree.EphemeralLeases(), tree.Leases())
+	}
+
+	loaded := saveAndLoad(t, tree)
+	if loaded.Hash() != tree.Hash() || loaded.EphemeralLeases() != 2 {
+		t.Errorf("%d ephemeral leases after a restart", loaded.EphemeralLeases())
+	}
+	if due := allSweepable(loaded, 1000); !slices.Equal(due, []string{"/a", "/b", "/c"}) {
+		t.Errorf("due are %v", due)
+	}
+	if _, swept := loaded.Sweep(Stamp{Zxid: 60, Time: 1000}, "/a", nil); !swept {
+		t.Error("a node whose time has come stays")
+	}
+	if effects := loaded.EndSession(Stamp{Zxid: 61, Time: 1000}, 7, nil); len(effects) != 1 || effects[0].Path != "/b" {
+		t.Errorf("the end of the session deletes %v", effects)
+	}
+	if loaded.EphemeralLeases() != 0 || loaded.Leases() != 1 || loaded.EphemeralCount() != 0 {
+		t.Errorf("left: %d ephemeral leases of %d, %d ephemeral nodes", loaded.EphemeralLeases(), loaded.Leases(), loaded.EphemeralCount())
+	}
+}
+
+// Times are those of a wall clock that was wrong at first, and then corrected twice.
+func TestCalendar(t *testing.T) {
+	var c Calendar
+	if (*Calendar)(nil).Steady(5, 70) != 70 || c.Steady(5, 70) != 70 {
+		t.Error("a clock that was never corrected is not steady")
+	}
+	c.Correct(10, 1000)
+	c.Correct(20, -500)
+	var copied Calendar
+	if !copied.SetNumbers(c.Numbers()) {
+		t.Fatal("the calendar cannot be read again")
+	}
+	for _, c := range []*Calendar{&c, &copied} {
+		for zxid, want := range map[int64]int64{1: 5000, 10: 5000, 11: 4000, 20: 4000, 21: 5500, 1 << 62: 5500} {
+			if got := c.Steady(zxid, 5000); got != want {
+				t.Errorf("transaction %d: steady time %d, want %d", zxid, got, want)
+			}
+		}
+	}
+}
+
+// What a calendar forgets makes nodes younger, and never older.
+func TestCalendarForgets(t *testing.T) {
+	var c Calendar
+	for i := range int64(3 * maxCorrections) {
+		c.Correct(10*i, (i%7-3)*1000)
+	}
+	if got := len(c.Numbers()); got != 1+2*maxCorrections {
+		t.Errorf("%d numbers", got)
+	}
+	for i := range int64(3 * maxCorrections) {
+		if got, exact := c.Steady(10*i+1, 0), -(i%7-3)*1000; got < exact {
+			t.Fatalf("transaction %d: steady time %d, which is before %d", 10*i+1, got, exact)
+		}
+	}
+	for _, damaged := range [][]int64{nil, {1, 2}, {0, 5, 1, 5, 2}, make([]int64, 3+2*maxCorrections)} {
+		if new(Calendar).SetNumbers(damaged) {
+			t.Errorf("%v is read", damaged[:min(9, len(damaged))])
+		}
+	}
+}

@@ -2,6 +2,7 @@ package tree
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -50,4 +51,49 @@ func EffectiveACL(roles Roles, acl []sdk.ACL, path string) []sdk.ACL {
 func PermitsAt(roles Roles, acl []sdk.ACL, who []sdk.Identity, path string, perm sdk.Perm) bool {
 	return Permits(acl, who, perm) ||
 		NamesKeyClients(acl) && Permits(EffectiveACL(roles, acl, path), nil, perm) || PermitsListed(acl, who, path, perm)
+}
+
+// A member marks a client whose certificate its configuration lists for a root of keys. The mark is an identity, so that it
+// reaches Apply with each write. Its scheme is world, so it counts as no login, and no ACL can name it.
+
+// afterRoot separates the root from the name in a mark. No path contains it.
+const afterRoot = "//"
+
+// ListedMark returns the mark of a certificate that is listed for a root, by its common name.
+func ListedMark(root, name string) sdk.Identity {
+	return sdk.Identity{Scheme: schemeWorld, ID: root + afterRoot + name}
+}
+
+// IsListedMark reports whether an identity is a result of ListedMark.
+func IsListedMark(id sdk.Identity) bool {
+	return id.Scheme == schemeWorld && strings.Contains(id.ID, afterRoot)
+}
+
+// WithoutListedMarks returns the other identities of a client. The list that it gets stays as it is.
+func WithoutListedMarks(who []sdk.Identity) []sdk.Identity {
+	if !slices.ContainsFunc(who, IsListedMark) {
+		return who
+	}
+	return slices.DeleteFunc(slices.Clone(who), IsListedMark)
+}
+
+// PermitsListed reports whether a client is listed for the keys at a path, and an ACL gives KeyClients one of the
+// permissions. As at etcd's port, such a client changes neither an ACL nor the root itself, and without an account it
+// reads a key whatever its ACL says. The caller must ask the roles too.
+func PermitsListed(acl []sdk.ACL, who []sdk.Identity, path string, perm sdk.Perm) bool {
+	at := slices.IndexFunc(who, IsListedMark)
+	if at < 0 {
+		return false
+	}
+	root, _, _ := strings.Cut(who[at].ID, afterRoot)
+	if path == root {
+		perm &= sdk.PermRead
+	}
+	_, isKey := sdk.KeyRoot(root).Key(path)
+	hasAccount := slices.ContainsFunc(who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential })
+	if isKey && !hasAccount && perm&sdk.PermRead != 0 {
+		return true
+	}
+	grants := func(entry sdk.ACL) bool { return entry.Identity == KeyClients && entry.Perms&perm&^sdk.PermAdmin != 0 }
+	return sdk.Below(path, root) && slices.ContainsFunc(acl, grants)
 }

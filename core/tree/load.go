@@ -2,7 +2,9 @@ package tree
 
 import (
 	"bytes"
+	"encoding/binary"
 	"io"
+	"math/bits"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -231,3 +233,253 @@ func (d *decoder) push(at number, children uint64) {
 		}
 	}
 }
+
+// nodeNumbers is how many numbers follow the ACL of a node.
+const nodeNumbers = 10
+
+// entry reads one node as encoder.node writes it.
+func (d *decoder) entry(r *entry) {
+	d.name = d.append(d.name[:0], d.uvarint())
+	r.name = lent(d.name)
+	r.children = d.uvarint()
+	r.data = d.data()
+	r.acl = d.acl()
+	var v [nodeNumbers]uint64
+	if d.version < 2 {
+		d.uvarints(v[:nodeNumbers-1]) // no expiry
+	} else {
+		d.uvarints(v[:])
+	}
+	r.czxid, r.mzxid, r.pzxid, r.ctime, r.mtime = signed(v[0]), signed(v[1]), signed(v[2]), signed(v[3]), signed(v[4])
+	r.session, r.creations, r.version, r.aversion = signed(v[5]), signed(v[6]), d.int32(v[7]), d.int32(v[8])
+	if v[9] == heldMark {
+		if r.holder, v[9] = int64(d.uvarint()), d.uvarint(); r.holder <= 0 || r.session != 0 {
+			d.fail("node %q cannot be attached to the lease %d", r.name, r.holder)
+		}
+	}
+	if v[9] == countedMark {
+		r.revisions = sdk.Revisions{Created: int64(d.uvarint()), Modified: int64(d.uvarint()), Writes: int64(d.uvarint())}
+		if v[9] = d.uvarint(); r.revisions.Modified <= 0 || min(r.revisions.Created, r.revisions.Writes) < 0 {
+			d.fail("node %q cannot have the revisions %v", r.name, r.revisions)
+		}
+	}
+	r.expiry = int64(v[9])
+	if r.expiry >= heldMark+marks {
+		r.expiry -= marks
+	} else if r.expiry >= heldMark {
+		r.expiry = -1 // a mark in the wrong place
+	}
+	if r.creations < 0 {
+		d.fail("node %q has the negative counter %d", r.name, r.creations)
+	}
+}
+
+// acl reads the number of a list, or a new list.
+func (d *decoder) acl() number {
+	given := d.uvarint()
+	if given > uint64(len(d.lists)) {
+		d.fail("a node has ACL %d, and there are %d", given, len(d.lists))
+	}
+	if d.err != nil {
+		return 0
+	}
+	if given > 0 {
+		return d.lists[given-1]
+	}
+	list := d.tree.nodes.acls.acquire(d.entries())
+	d.lists = append(d.lists, list)
+	return list
+}
+
+func (d *decoder) entries() []sdk.ACL {
+	var entries []sdk.ACL
+	for n := d.uvarint(); n > 0 && d.err == nil; n-- {
+		perms := sdk.Perm(d.int32(d.uvarint()))
+		entries = append(entries, sdk.ACL{Perms: perms, Identity: sdk.Identity{Scheme: d.string(), ID: d.string()}})
+	}
+	if len(entries) == 0 {
+		d.fail("an ACL is empty")
+	}
+	return entries
+}
+
+// uvarints reads a number for each place of dst.
+func (d *decoder) uvarints(dst []uint64) {
+	b, at := d.left, 0
+	for i := range dst {
+		if at+8 <= len(b) {
+			if word, end := shortVarint(b, at); word>>63 == 0 {
+				dst[i], at = uvarintOf(word), end
+				continue
+			}
+		}
+		d.left = b[at:]
+		dst[i] = d.uvarint()
+		b, at = d.left, 0
+	}
+	d.left = b[at:]
+}
+
+func (d *decoder) uvarint() uint64 {
+	if v, n := binary.Uvarint(d.left); n > 0 {
+		d.left = d.left[n:]
+		return v
+	}
+	v, err := binary.ReadUvarint(d)
+	if err != nil {
+		d.fail("a number cannot be read")
+	}
+	return v
+}
+
+// signed is the varint that was read as an uvarint.
+func signed(u uint64) int64 { return int64(u>>1) ^ -int64(u&1) }
+
+// int32 is signed for a number that must fit into 32 bits.
+func (d *decoder) int32(u uint64) int32 {
+	v := signed(u)
+	if v != int64(int32(v)) {
+		d.fail("the number %d has more than 32 bits", v)
+	}
+	return int32(v)
+}
+
+// ReadByte is for numbers that lie across two chunks.
+func (d *decoder) ReadByte() (byte, error) {
+	if len(d.left) == 0 && !d.fill() {
+		return 0, io.ErrUnexpectedEOF
+	}
+	b := d.left[0]
+	d.left = d.left[1:]
+	return b, nil
+}
+
+// data reads bytes of which nil and empty are different values. They are lent until the next are read.
+func (d *decoder) data() []byte {
+	n := d.uvarint()
+	if n == 0 {
+		return nil
+	}
+	d.scratch = d.append(d.scratch[:0], n-1)
+	return d.scratch
+}
+
+func (d *decoder) string() string {
+	return string(d.append(nil, d.uvarint()))
+}
+
+// append appends the next n bytes to dst, which grows with what is there, not with what n says.
+func (d *decoder) append(dst []byte, n uint64) []byte {
+	for n > 0 {
+		if len(d.left) == 0 && !d.fill() {
+			d.fail("it ends too early")
+			return dst
+		}
+		take := min(n, uint64(len(d.left)))
+		dst = append(dst, d.left[:take]...)
+		d.left = d.left[take:]
+		n -= take
+	}
+	return dst
+}
+
+// Most nodes of a large snapshot are ordinary leaves: persistent nodes with a short, plain name and a known ACL, which never
+// had a child. The decoder reads them in place, and leaves every other node, valid or not, to decoder.child.
+
+const shortName = 0x80 // the length of a shorter name takes one byte
+
+// leaf is an ordinary leaf. Its name and its data lie in the chunk.
+type leaf struct {
+	name         string
+	data         []byte
+	acl          byte // as the snapshot counts
+	czxid, ctime int64
+	revision     revision
+}
+
+// leaves reads the ordinary leaves that come next in the chunk. It does not read the last child of the open node.
+func (d *decoder) leaves() {
+	t, above := d.tree, &d.open[len(d.open)-1]
+	parent := t.nodes.at(above.node)
+	if parent.family == 0 || d.version < 2 || above.path+shortName > maxPath || bytes.HasPrefix(d.path[:above.path], []byte(systemPath)) {
+		return
+	}
+	f, last := t.nodes.families.at(parent.family), lent(above.last)
+	for l := new(leaf); above.left > 1; above.left-- {
+		size := l.parse(d.left)
+		if size == 0 || int(l.acl) > len(d.lists) || !plainName(l.name) || l.name <= last {
+			break
+		}
+		d.left, last = d.left[size:], l.name
+		at := t.nodes.put()
+		n := t.nodes.at(at)
+		n.czxid, n.ctime, n.acl, n.parent, n.next = l.czxid, l.ctime, d.lists[l.acl-1], above.node, f.first
+		n.record = t.nodes.records.add(at, l.name, l.data, l.revision)
+		t.nodes.acls.hold(n.acl)
+		t.nodes.enlist(f, at, n, l.name, above.path+1+len(l.name))
+		f.below.add(amount{1, int64(len(l.data)), int64(len(l.name)) + t.nodes.acls.at(n.acl).text})
+	}
+	above.last = append(above.last[:0], last...)
+}
+
+// parse reads the node that b begins with, and returns its size. That is 0 if the node is no ordinary leaf, or is near the
+// end of b.
+func (l *leaf) parse(b []byte) int {
+	if len(b) <= shortName || b[0] >= shortName || b[1+b[0]] != 0 {
+		return 0
+	}
+	at := 2 + int(b[0])
+	size, n := binary.Uvarint(b[at:]) // of the data, plus one
+	if n <= 0 || size > maxChunk || at+n+int(size)+nodeNumbers*binary.MaxVarintLen64 >= len(b) {
+		return 0
+	}
+	l.name, l.data = lent(b[1:at-1]), nil
+	if at += n; size > 0 {
+		l.data = b[at : at+int(size)-1]
+	}
+	at += len(l.data)
+	if l.acl = b[at]; l.acl == 0 || l.acl >= 0x80 {
+		return 0
+	}
+	if n = l.parseStat(b[at+1:]); n == 0 {
+		return 0
+	}
+	return at + 1 + n
+}
+
+// parseStat reads the numbers of an ordinary leaf and returns their size, or 0. b is long enough for any numbers.
+func (l *leaf) parseStat(b []byte) int {
+	czxid, at := shortVarint(b, 0)
+	mzxid, at := shortVarint(b, at)
+	pzxid, at := shortVarint(b, at)
+	ctime, at := shortVarint(b, at)
+	mtime, at := shortVarint(b, at)
+	others := b[at] | b[at+1] // the owner and the creations
+	version, at := shortVarint(b, at+2)
+	others |= b[at] | b[at+1] // the version of the ACL and the expiry
+	if others != 0 || pzxid != czxid || (czxid|mzxid|ctime|mtime)>>63 != 0 || version>>32 != 0 {
+		return 0
+	}
+	l.czxid, l.ctime, l.revision = varintOf(czxid), varintOf(ctime), revision{}
+	if mzxid != czxid || mtime != ctime || version != 0 {
+		l.revision = revision{zxids: varintOf(mzxid) - l.czxid, millis: varintOf(mtime) - l.ctime, version: int32(varintOf(version))}
+	}
+	return at + 2
+}
+
+// shortVarint returns the bytes of a varint as a little-endian word, and where the varint ends. If it has more than eight
+// bytes, the highest bit of the word is set, and the end is wrong.
+func shortVarint(b []byte, at int) (word uint64, end int) {
+	word = binary.LittleEndian.Uint64(b[at:])
+	ends := ^word & 0x8080808080808080
+	return word & (ends ^ (ends - 1)), at + bits.TrailingZeros64(ends)/8 + 1
+}
+
+// uvarintOf decodes a word of shortVarint.
+func uvarintOf(v uint64) uint64 {
+	v = v&0x007f007f007f007f | v&0x7f007f007f007f00>>1
+	v = v&0x00003fff00003fff | v&0x3fff00003fff0000>>2
+	return v&0x000000000fffffff | v&0x0fffffff00000000>>4
+}
+
+func varintOf(word uint64) int64 { return signed(uvarintOf(word)) }

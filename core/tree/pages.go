@@ -1,6 +1,9 @@
 package tree
 
-import "math"
+import (
+	"math"
+	"unsafe"
+)
 
 // number names an item of a slab, from 1 on; 0 is none. It is half a pointer, and nothing to the garbage collector.
 type number uint32
@@ -44,4 +47,18 @@ func (p *pages[T]) drop(n number) {
 	var zero T
 	*p.at(n) = zero
 	p.free = append(p.free, n)
+}
+
+// Allocator returns the result of make([]byte, size). It may have made the slice in advance: a tree asks for a few sizes
+// only, of at least a kilobyte, and for each of them many times.
+type Allocator func(size int) []byte
+
+// allocate is new(T), with the allocator's memory if there is one. Then T must have no pointers, because the garbage
+// collector does not look into bytes.
+func allocate[T any](memory Allocator) *T {
+	if memory == nil {
+		return new(T)
+	}
+	var item *T
+	return (*T)(unsafe.Pointer(unsafe.SliceData(memory(int(unsafe.Sizeof(*item))))))
 }

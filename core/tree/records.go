@@ -14,7 +14,7 @@ import (
 //
 //	node   4 bytes, little-endian: whose it is
 //	name   its length as uvarint, then its bytes
-//	stat   the length of the revision as one byte, then the revision (revision.go)
+//	stat   the length of the revision as one byte, then the revision (node.go)
 //	data   uvarint 0 for nil, else length + 1; then its bytes
 //
 // A record of more than ownBlock bytes has a block to itself.

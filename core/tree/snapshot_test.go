@@ -5,8 +5,10 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -358,5 +360,34 @@ func BenchmarkSave(b *testing.B) {
 		if err := tree.Save(io.Discard); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+// allocated is the number of bytes that a function allocates.
+func allocated(do func()) uint64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	do()
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc
+}
+
+// A snapshot needs no memory for each node that it writes, or that is created meanwhile.
+func TestSnapshotTakesNoMemoryForEachNode(t *testing.T) {
+	const parents, children = 50, 1000
+	tree := New()
+	image := tree.Capture()
+	defer image.Release()
+	for i := range parents {
+		mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprint("/", i)})
+		for j := range children {
+			mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprint("/", i, "/", j)})
+		}
+	}
+	if born := &image.layer.born; len(born.spans)+len(born.others) != 1 {
+		t.Errorf("the image has %d spans and %d single numbers", len(born.spans), len(born.others))
+	}
+	if got := allocated(func() { _ = tree.Save(io.Discard) }); got > 12*parents*children {
+		t.Errorf("Save allocates %d bytes", got)
 	}
 }

@@ -1,5 +1,83 @@
 package tree
 
+import (
+	"container/heap"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Node is a node as an image has it. Data and ACL are shared, may be kept and must not be changed.
+type Node struct {
+	Path string
+	Data []byte // nil and empty are different values
+	ACL  []sdk.ACL
+	Stat sdk.Stat
+
+	Counted *sdk.Counted // only of a value of a counted subtree, and of its root
+}
+
+// Walk goes through what an image has at a path and below it: each node before its children, children in ascending order
+// of their names. It is used by one goroutine at a time, until the image is released.
+type Walk struct {
+	walk
+	lock Locker
+	root number // the next node, if it is the first
+}
+
+// Walk begins a walk at path, which has nothing to give if the image has no such node. It takes the lock for one moment
+// after the other, each Next for one.
+func (i *Image) Walk(path string, lock Locker) *Walk {
+	w := &Walk{walk: walk{image: i}, lock: lock, root: i.find(path, lock)}
+	if path != rootPath {
+		w.path = append(w.path, path...)
+	}
+	return w
+}
+
+// Next fills dst with the nodes that come next and returns how many: 0 only at the end, for a dst that has room. It asks
+// for no permission.
+func (w *Walk) Next(dst []Node) (n int) {
+	for n == 0 && len(dst) > 0 && (w.root != 0 || !w.done()) {
+		w.sort()
+		n = w.fill(dst)
+	}
+	return n
+}
+
+func (w *Walk) fill(dst []Node) (n int) {
+	w.lock.Lock()
+	defer w.lock.Unlock()
+	if w.root != 0 {
+		dst[0], n = w.node(w.root), 1
+		w.root = 0
+	}
+	for n < min(len(dst), walkAhead) {
+		at, _, ok := w.next()
+		if !ok {
+			break
+		}
+		dst[n] = w.node(at)
+		n++
+	}
+	return n
+}
+
+// walkAhead is how many nodes are taken while the lock is held.
+const walkAhead = 256
+
+// node is what there is of the node at hand, whose children come next.
+func (w *Walk) node(at number) Node {
+	v := w.image.view(at)
+	path := rootPath
+	if len(w.path) > 0 {
+		path = string(w.path)
+	}
+	w.enter(at, &v)
+	return Node{Path: path, Data: v.data, ACL: v.acl.entries, Stat: v.stat(), Counted: v.counted()}
+}
+
 // walk goes through the nodes of an image, each before its children, children in ascending order of their names. It keeps
 // its own stack: the depth of the tree is its clients' to choose.
 type walk struct {
@@ -110,4 +188,81 @@ func (d *dir) sort() {
 	if d.listed && len(d.kids) == 0 {
 		d.kids, d.room = d.runs.take(d.room)
 	}
+}
+
+// kid is a child that was gathered. Its name is in a block of records, and good without the lock.
+type kid struct {
+	name string
+	at   number
+}
+
+// runs are the children of a node as they were gathered, some at a time, in no order. They are put in order some at a time
+// too: however many there are, nothing that is done here takes long, and no slice of pointers is long: where the garbage
+// collector is at work, to grow one is a pause for all.
+type runs struct {
+	heap byFirst // each run in ascending order of names
+	last number  // the child that was taken last
+}
+
+// add takes over children that come in no order.
+func (r *runs) add(run []kid) {
+	if len(run) > 0 {
+		slices.SortFunc(run, func(a, b kid) int { return strings.Compare(a.name, b.name) })
+		heap.Push(&r.heap, run)
+	}
+}
+
+// left reports whether there is something to take.
+func (r *runs) left() bool { return len(r.heap) > 0 }
+
+// take gives the children that come next, in ascending order, each once, though one may have been added twice. They may be
+// put in room, which is given back.
+func (r *runs) take(room []kid) (next, back []kid) {
+	if room == nil && len(r.heap) > 1 {
+		room = make([]kid, gatherOne)
+	}
+	if len(r.heap) == 1 {
+		next = heap.Pop(&r.heap).([]kid)
+	} else {
+		next = r.merge(room[:0])
+	}
+	next = slices.CompactFunc(next, func(a, b kid) bool { return a.at == b.at })
+	if len(next) > 0 && next[0].at == r.last {
+		next = next[1:]
+	}
+	if len(next) > 0 {
+		r.last = next[len(next)-1].at
+	}
+	return next, room
+}
+
+// merge fills dst from the runs.
+func (r *runs) merge(dst []kid) []kid {
+	for len(dst) < cap(dst) && len(r.heap) > 0 {
+		first := &r.heap[0]
+		dst = append(dst, (*first)[0])
+		if *first = (*first)[1:]; len(*first) > 0 {
+			heap.Fix(&r.heap, 0)
+		} else {
+			heap.Pop(&r.heap)
+		}
+	}
+	return dst
+}
+
+// byFirst is a heap of runs, none of them empty: the one with the least child is the first.
+type byFirst [][]kid
+
+// Len, Less, Swap, Push and Pop implement heap.Interface.
+func (h byFirst) Len() int           { return len(h) }
+func (h byFirst) Less(i, j int) bool { return h[i][0].name < h[j][0].name }
+func (h byFirst) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *byFirst) Push(run any)      { *h = append(*h, run.([]kid)) }
+
+func (h *byFirst) Pop() any {
+	last := len(*h) - 1
+	run := (*h)[last]
+	(*h)[last] = nil
+	*h = (*h)[:last]
+	return run
 }

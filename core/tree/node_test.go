@@ -2,6 +2,7 @@ package tree
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -124,5 +125,43 @@ func TestReadersTogether(t *testing.T) {
 			})
 		}
 		readers.Wait()
+	}
+}
+
+// A clock can go back, and an imported node can have any numbers.
+func TestRevisionKeepsEveryStat(t *testing.T) {
+	values := []int64{0, 1, -1, 128, math.MaxInt32, math.MinInt32, math.MaxInt64, math.MinInt64}
+	tree := New()
+	for _, a := range values {
+		for _, b := range values {
+			want := sdk.Stat{Czxid: a, Pzxid: a, Mzxid: b, Ctime: b, Mtime: a, Version: int32(a), Aversion: int32(b), DataLength: 1}
+			tree.Plant(&Foreign{Path: "/a", Data: []byte("x"), Stat: want})
+			if data, _, got, _ := tree.Get("/a"); got != want || string(data) != "x" {
+				t.Errorf("got %+v and %q, want %+v", got, data, want)
+			}
+		}
+	}
+}
+
+// Eight times as many children allocate about eight times as much: no operation copies the list or the journal.
+func TestCostOfManyChildrenIsLinear(t *testing.T) {
+	cost := func(n int) uint64 {
+		tree := New()
+		var creates, deletes []sdk.Op
+		for i := range n {
+			creates = append(creates, sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprint("/", i), ACL: sdk.OpenACL()})
+			deletes = append(deletes, sdk.Op{Kind: sdk.OpDelete, Path: creates[i].Path})
+		}
+		return allocated(func() {
+			for i, ops := range [][]sdk.Op{creates, append(deletes, deletes[0]), deletes} { // the second fails at its end
+				tree.Write(Stamp{}, Actor{}, &sdk.Op{Kind: sdk.OpMulti, Ops: ops}, nil)
+				if got, want := len(tree.Children("/")), []int{n + 1, n + 1, 1}[i]; got != want {
+					t.Fatalf("%d children after multi %d, want %d", got, i, want)
+				}
+			}
+		})
+	}
+	if small, large := cost(1000), cost(8000); large > 12*small {
+		t.Errorf("%d bytes for 1,000 children, %d for 8,000", small, large)
 	}
 }
