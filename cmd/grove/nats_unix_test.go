@@ -3,8 +3,15 @@
 package main
 
 import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 const withSuperuser = "auth.super: digest:super:lK75jTNcA+U9vtVEw5vB51mj/w4=\n"
@@ -98,4 +105,147 @@ func TestTailFollowsItsClusterAndItsToken(t *testing.T) {
 		t.Errorf("the tail has ended with %v", err)
 	}
 	s.expect(said.text.String(), `again: .*\ngrove: the connection has ended: nats: Authorization Violation\n\z`)
+}
+
+// A team piles up consumers. The operator learns whose they are, no other team does, and the owner removes one.
+func TestOperatorFindsTheOwnerWhoRemovesAConsumer(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", "sasl.users: super:secret\nnats.users: other:secret\nnats.domain: hub\n")
+	s.start()
+	grove := func(line string) string { return s.grove(strings.Fields(line)...) }
+	for _, line := range []string{
+		"user add root --password secret", "user grant root admin",
+		"user add ann --password secret", "user add bob --password secret", "space add shop /shop --owner ann",
+	} {
+		grove(line + " --sasl=super:secret")
+	}
+	token, err := s.command("token", "create", "--allow", "/shop:r", "--user=ann:secret", "--server", s.address("ZooKeeper clients")).Output()
+	s.must(err)
+	declare := func(login nats.Option, prefix string, count int) {
+		conn, err := nats.Connect(s.await(0, natsStarted), login, nats.Timeout(hangLimit))
+		s.must(err)
+		t.Cleanup(conn.Close)
+		js, err := jetstream.NewWithDomain(conn, "hub")
+		s.must(err)
+		for i := range count {
+			s.until("a consumer", func() bool {
+				_, err := js.CreateOrUpdateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{Durable: fmt.Sprint(prefix, i)})
+				return err == nil
+			})
+		}
+	}
+	declare(nats.Token(strings.TrimSpace(string(token))), "worker", 205)
+	declare(nats.UserInfo("ann", "secret"), "worker", 1)
+	declare(nats.UserInfo("bob", "secret"), "printer", 1)
+
+	metrics := func(login string) string {
+		_, text := s.get(s.address("admin")+"/metrics", login)
+		return text
+	}
+	for _, account := range []string{"ann", "bob"} { // the owners on the shared stream come one check later
+		s.until("the metrics name "+account, func() bool { return strings.Contains(metrics("super:secret"), `nats_consumers{account="`+account) })
+	}
+	if text := metrics("bob:secret"); strings.Contains(text, `"ann"`) || !strings.Contains(text, `nats_consumers{account="hidden-`) {
+		t.Errorf("another team gets %s", text)
+	}
+	s.expect(grove("doctor --user=root:secret"), `consumers of ann is at 80 %`)
+	s.expect(grove("doctor --user=bob:secret"), `consumers of this cluster is at 80 %`)
+
+	for _, step := range [][2]string{
+		{"list --user=bob:secret", `\ASTREAM.*\nshared +bob +printer0 .* ok .*\n\z`},
+		{"remove worker0 --user=bob:secret", `you have no consumer "worker0"`},
+		{"remove worker0 --user=ann:secret", `2 streams have a consumer "worker0"`},
+		{"remove worker0 --stream mine", `--stream: "mine" is neither`},
+		{"remove worker0 --user=ann:secret --stream shared", `\A\z`},
+		{"remove worker0 --user=ann:secret", `\A\z`},
+		{"remove worker0 --user=ann:secret", `you have no consumer`},
+		{"remove printer0 --login=other:secret", `\A\z`},
+		{"list --user=bob:secret --json", `\A\[\]\n\z`},
+	} {
+		s.expect(grove("nats consumer "+step[0]), step[1])
+	}
+}
+
+// The HTTP API shows an account its own consumers and the rules that it may see, and an administrator all.
+func TestConsumersAndRulesOfEachAccount(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", "sasl.users: super:secret\nnats.users: other:secret\n")
+	s.start()
+	get := func(user, route string, into any) int {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.await(0, `(http://\S+)\s+/v1`)+"/v1/"+route, nil)
+		s.must(err)
+		if user != "" {
+			request.SetBasicAuth(user, "secret")
+		}
+		response, err := http.DefaultClient.Do(request)
+		s.must(err)
+		defer response.Body.Close()
+		s.must(json.NewDecoder(response.Body).Decode(into))
+		return response.StatusCode
+	}
+	type entry struct {
+		Name    string
+		Pending int
+	}
+	consumers := func(user string) []entry {
+		var list struct{ Consumers []entry }
+		get(user, "consumers", &list)
+		return list.Consumers
+	}
+	s.metric(`grove_frontend_nats_resting\{plugin="nats"\} 1`)
+	if got := consumers("super"); got == nil || len(got) > 0 || strings.Contains(s.logged(), "NATS is in use") {
+		t.Fatalf("a server at rest has the consumers %v, or has woken", got)
+	}
+
+	for _, line := range []string{
+		"user add ann --password secret", "user add bob --password secret", "user add cat --password secret",
+		"space add shop /shop --owner ann", "stream set ann /shop", "create -p /public/a", "create /shop/a", "create /shop/b",
+		"validator install wide --path /** --cel size(path)<100", "validator install narrow --path /public/b --cel size(path)<100",
+	} {
+		s.expect(s.grove(append(strings.Fields(line), "--sasl=super:secret")...), `\A(?:[^g].*\n)*\z`) // no line begins with "grove:"
+	}
+	s.grove("validator", "install", "own", "--path", "/shop/*", "--cel", "size(path)<100", "--user=ann:secret")
+	for _, consumer := range [][2]string{{"ann", "grove.created.shop.*"}, {"bob", "grove.created.public.*"}} {
+		user, filter := consumer[0], consumer[1]
+		conn, err := nats.Connect(s.await(0, natsStarted), nats.UserInfo(user, "secret"), nats.Timeout(hangLimit))
+		s.must(err)
+		defer conn.Close()
+		js, err := jetstream.New(conn)
+		s.must(err)
+		s.until("the consumer of "+user, func() bool {
+			_, err := js.CreateOrUpdateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{Durable: "of-" + user, FilterSubject: filter})
+			return err == nil
+		})
+		if user == "ann" { // her own stream works, although the shared stream is idle
+			s.metric(`grove_frontend_nats_resting\{plugin="nats"\} 1`)
+			doctor, _ := s.command("doctor", "--server", s.address("ZooKeeper clients")).Output() // other checks may warn
+			s.expect(string(doctor), "ok +nats +NATS is ready, and publishes changes")
+		}
+	}
+	ann, bob := entry{"of-ann", 2}, entry{"of-bob", 1}
+	s.until("each sees its own", func() bool {
+		return slices.Equal(consumers("super"), []entry{ann, bob}) && slices.Equal(consumers("ann"), []entry{ann}) &&
+			slices.Equal(consumers("bob"), []entry{bob})
+	})
+	if got := slices.Concat(consumers("cat"), consumers("")); len(got) > 0 {
+		t.Errorf("strangers see %v", got)
+	}
+
+	for _, c := range []struct {
+		user, path, want string
+		status           int
+	}{
+		{"super", "/public/a", "wide", 200}, {"super", "/public/b", "narrow wide", 200}, {"super", "/grove", "", 200},
+		{"super", "/shop/a", "wide shop:own", 200}, {"ann", "/shop/a", "shop:own", 200},
+		{"bob", "/shop/a", "", 403}, {"bob", "shop", "", 400},
+	} {
+		var list struct{ Validators []entry }
+		status, names := get(c.user, "validators?path="+c.path, &list), []string(nil)
+		for _, rule := range list.Validators {
+			names = append(names, rule.Name)
+		}
+		if status != c.status || strings.Join(names, " ") != c.want {
+			t.Errorf("%+v: got status %d and %v", c, status, names)
+		}
+	}
 }

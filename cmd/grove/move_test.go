@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -35,5 +36,31 @@ func TestCopyAndMoveNameNewReadersAndWhatStays(t *testing.T) {
 		if got := c.as("bob", "diff", "-r", "--from-profile", "ann.yaml", "/shop/live", "/zebra/x"); got != "" {
 			t.Errorf("the copy differs: %s", got)
 		}
+	})
+}
+
+func TestMoveNamesWhatStaysAndKeepsACLsInANewSpace(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := newWorkstation(t)
+		w.startCluster(1, "")
+		w.works("create -p /shop/h/x 1"+annsLogin, "")
+		w.works("history on /shop/h"+annsLogin, "")
+		w.works("quota set /shop/h --nodes 11"+adminProfile, "")
+		w.works("mv /shop/h /shop/h2"+annsLogin, `quota "--nodes 11" of /shop/h stays .*\n.* history policy of /shop/h stays at the old path\n`)
+		if out := w.works("mv /shop/h2 /out --allow-new-readers"+adminProfile, "users outside the space"); strings.Contains(out, "stays") {
+			t.Error(out)
+		}
+
+		w.works("create /teams --acl digest:eve:dGhlaXJzdGhlaXJzdGhlaXJzdGg=:cdrwa"+adminProfile, "")
+		for _, name := range []string{"one", "two"} {
+			w.works("create /teams/old-"+name+" hunter2"+adminProfile, "")
+			w.works("space add "+name+" /teams/"+name+adminProfile, "")
+			w.works("delete /teams/"+name+adminProfile, "")
+		}
+		want := "^" + regexp.QuoteMeta(w.works("getacl /teams/old-one"+adminProfile, "digest:eve")) + "\n$"
+		w.works("mv /teams/old-one /teams/one"+adminProfile, "")
+		w.works("getacl /teams/one"+adminProfile, want)
+		w.works("cp /teams/old-two /teams/two/below"+adminProfile, "")
+		w.works("getacl /teams/two/below"+adminProfile, want)
 	})
 }

@@ -1,11 +1,15 @@
 package main
 
 import (
+	"encoding/json"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
 // backupAt runs 'grove backup' at a server until the command succeeds.
@@ -78,6 +82,41 @@ func TestStoppedFollowStaysKnown(t *testing.T) {
 		e.start(serving)
 		for _, s := range e.servers {
 			eventually(t, s.id+" has forgotten the backup", func() bool { return s.metric("grove_serving") == 1 && s.metric(name) == -1 })
+		}
+	})
+}
+
+// TestProtectionBetweenServers moves a space from a server that encrypts its data to one that has neither.
+func TestProtectionBetweenServers(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		must := func(out []byte, err error) []byte {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+			return out
+		}
+		dir := t.TempDir()
+		runGrove(t, "key", "new", dir+"/keys")
+		from, to := startWithHTTP(t, func(cfg *config.Config) { cfg.Keys.File = dir + "/keys" }), startWithHTTP(t)
+		must(from.run("super", "space", "add", "shop", "/shop"))
+
+		var exported struct{ File string }
+		must(nil, json.Unmarshal(must(from.request("super", http.MethodGet, "/v1/export?path=/shop", nil)), &exported))
+		body := must(json.Marshal(map[string]any{"data": exported.File, "overwrite": true}))
+		same := string(must(from.request("super", http.MethodPost, "/v1/import", body)))
+		other := string(must(to.request("", http.MethodPost, "/v1/import", body)))
+		for _, warning := range []string{"without the space", "without encryption at rest"} {
+			if strings.Contains(same, warning) || !strings.Contains(other, warning) {
+				t.Errorf("only the second import should say %q:\n%s%s", warning, same, other)
+			}
+		}
+
+		must(from.run("super", "backup", "save", dir+"/clear", "--clear-text"))
+		_, said, _ := runGrove(t, "backup", "restore", dir+"/clear", "--data", dir+"/data")
+		if !strings.Contains(said, "the new data directory is not encrypted") {
+			t.Errorf("the restore says: %s", said)
 		}
 	})
 }
