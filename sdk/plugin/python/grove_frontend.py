@@ -129,7 +129,7 @@ _NO_NODE_REMEDIES = {CREATE: "; the parent is missing: create it first, or use p
 
 
 def _refused(op, reply):
-    """Returns the error for a reply, with the cause and what helps. sdk/nodes.go gives the same advice."""
+    """Returns the error for a reply, with the cause and what helps. sdk/remedy.go gives the same advice."""
     refusal, text = reply.result.refusal, _CAUSES.get(reply.code, f"code {reply.code}")
     names = op.path.split(b"/")
     if op.kind == CREATE and op.mode in (SEQUENTIAL, EPHEMERAL_SEQUENTIAL):
