@@ -164,3 +164,22 @@ func TestFirstEntryArrivesDuringASnapshot(t *testing.T) {
 		}
 	})
 }
+
+// A follower has ended raft, as after a disk failure or a retirement. Its port stays open.
+func TestFollowerWithoutRaftAcceptsNoHeartbeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, followers := startAll(t, "n1", "n2", "n3")
+		leader.apply(t, "a")
+		wait(time.Second)
+		if err := followers[0].raft.Shutdown().Error(); err != nil {
+			t.Fatal(err)
+		}
+		ended := followers[0].member()
+		for range 50 {
+			heartbeat := leader.transport.appendHeader(leader.raft.CurrentTerm())
+			if err := leader.transport.AppendEntries(ended.ID, ended.Address, &heartbeat, new(raft.AppendEntriesResponse)); err == nil {
+				t.Fatal("the follower has accepted a heartbeat")
+			}
+		}
+	})
+}

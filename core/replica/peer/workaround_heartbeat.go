@@ -30,6 +30,10 @@ func (t *Transport) SetHeartbeatHandler(besideMain func(raft.RPC)) {
 
 // answerHeartbeat replies to a heartbeat of the present term, and leaves any other to raft.
 func (t *Transport) answerHeartbeat(heartbeat raft.RPC) {
+	if t.ctx.Err() != nil { // raft has ended, but the port still accepts its connections
+		heartbeat.Respond(new(raft.AppendEntriesResponse), raft.ErrTransportShutdown)
+		return
+	}
 	req, l := heartbeat.Command.(*raft.AppendEntriesRequest), t.local.Load()
 	t.lastHeartbeat.Store(new(time.Now()))
 	condition := t.ownCondition()
