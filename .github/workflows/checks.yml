@@ -63,10 +63,15 @@ jobs:
             go.sum
             .ci/**/go.sum
 
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         if: needs.plan.outputs.tier == 'long'
         with:
           init-shell: none
+
+      # Without this target, .ci/guests asks apt for a package of Debian that Ubuntu may lack. The runner's image includes rustup.
+      - name: Install Rust's target for WebAssembly
+        if: needs.plan.outputs.tier == 'long'
+        run: rustup target add wasm32-unknown-unknown
 
       # The runner has cgroups v2, so .ci/kubernetes cannot start its own node. The runner's image includes kind.
       - name: Start a test cluster
@@ -88,7 +93,7 @@ jobs:
           sudo --preserve-env=TEST_KUBECONFIG,TEST_CONTEXT,TEST_LOAD \
             env "PATH=$PATH" "HOME=$HOME" CI=true "CI_RESULTS=$RUNNER_TEMP/results" .ci/run "$PART"
 
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: needs.plan.outputs.tier == 'long'
         with:
           name: result-${{ matrix.part }}
@@ -115,7 +120,7 @@ jobs:
           check-latest: true
           cache: false
 
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           pattern: result-*
           merge-multiple: true

@@ -36,7 +36,7 @@ jobs:
           echo "registry=$REGISTRY" >>"$GITHUB_OUTPUT"
           RELEASE_TAG=$GITHUB_REF_NAME .ci/release "$RUNNER_TEMP/release"
 
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: release
           path: ${{ runner.temp }}/release
@@ -57,12 +57,12 @@ jobs:
         with:
           persist-credentials: false
 
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           name: release
           path: ${{ runner.temp }}/release
 
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
 
