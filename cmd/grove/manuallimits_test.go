@@ -227,7 +227,7 @@ var fixedLimits = []struct{ text, number, dir, source string }{
 	{"accounts that the", "50", "adapters/nats/internal/consumers", "maxLabeled = 50"},
 	{"subject", "2,000 bytes", "adapters/nats/internal/message", "MaxSubject = 2000"},
 	{"transaction below", "65,536", "adapters/etcd/internal/kv", "> sdk.MaxTransactionNodes"},
-	{"transaction below", "100 attempts", "adapters/etcd/internal/kv", "maxAttempts = 100 "},
+	{"transaction below", "100 attempts", "adapters/etcd/internal/kv", "maxAttempts = 100"},
 	{"wait for the cluster", "7 s", "adapters/etcd/internal/store", "Timeout = 7 * time.Second"},
 	{"shortest lease", "2 s", "adapters/etcd/internal/lease", "MinTTL = 2 "},
 	{"writes in flight", "256.", "adapters/etcd/internal/client", "maxWrites = 256"},

@@ -8,6 +8,7 @@ import (
 	"go/token"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -22,18 +23,51 @@ var topLevel = []string{
 	"koanf.yaml", "go.mod", "go.sum", "README.md", "LICENSE", "CHANGELOG.md",
 }
 
-func TestTopLevel(t *testing.T) {
-	// Only files that Git knows: servers and examples that run here leave others behind.
-	list := exec.Command("git", "ls-files")
+// trackedFiles returns the files that Git knows. Servers and examples that run here leave other files behind.
+func trackedFiles(t *testing.T) []string {
+	t.Helper()
+	list := exec.Command("git", "ls-files", "-z")
 	list.Dir = root(t)
 	files, err := list.Output()
 	if err != nil {
 		t.Skip("no Git repository: ", err)
 	}
-	for file := range strings.Lines(string(files)) {
-		top, _, _ := strings.Cut(strings.TrimSpace(file), "/")
+	return strings.Split(strings.TrimSuffix(string(files), "\x00"), "\x00")
+}
+
+func TestTopLevel(t *testing.T) {
+	for _, file := range trackedFiles(t) {
+		top, _, _ := strings.Cut(file, "/")
 		if !strings.HasPrefix(top, ".") && !slices.Contains(topLevel, top) {
 			t.Errorf("%s has no place at the top", top)
+		}
+	}
+}
+
+// entryLimit is the most files and subdirectories that a directory may have. A longer listing is no table of contents.
+const entryLimit = 70
+
+// largeDirectories has the reason for each directory that exceeds entryLimit.
+var largeDirectories = map[string]string{
+	".ci": "each script is a command that the documentation and other scripts name by its path",
+}
+
+func TestDirectoriesHaveFewEntries(t *testing.T) {
+	seen, entries := map[string]bool{}, map[string]int{}
+	for _, file := range trackedFiles(t) {
+		for entry := file; entry != "." && !seen[entry]; entry = path.Dir(entry) {
+			seen[entry] = true
+			entries[path.Dir(entry)]++
+		}
+	}
+	for dir, count := range entries {
+		if count > entryLimit && largeDirectories[dir] == "" {
+			t.Errorf("%s: %d entries, more than %d: join files by subject, or give a reason in largeDirectories", dir, count, entryLimit)
+		}
+	}
+	for dir := range largeDirectories {
+		if entries[dir] <= entryLimit {
+			t.Errorf("largeDirectories lists %s, which has only %d entries", dir, entries[dir])
 		}
 	}
 }
