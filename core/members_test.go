@@ -733,3 +733,72 @@ func TestRemovalWithAnUnknownOutcome(t *testing.T) {
 		}
 	})
 }
+
+func TestFollowersClientReadsItsOwnWrites(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		_, followers := c.leader()
+		client := openClient(t, c.nodes[followers[0]], sdk.Login{})
+		client.must(create("/a", "0"))
+		for i := range 50 {
+			data := fmt.Sprint(i)
+			client.must(set("/a", data))
+			if got := client.must(get("/a")).Result.Data; string(got) != data {
+				t.Fatalf("read %q after writing %q", got, data)
+			}
+		}
+		// Sync on the other follower, and read there what was written here.
+		other := openClient(t, c.nodes[followers[1]], sdk.Login{})
+		other.must(sdk.Op{Kind: sdk.OpSync, Path: "/a"})
+		if got := other.must(get("/a")).Result.Data; string(got) != "49" {
+			t.Errorf("after sync read %q", got)
+		}
+		c.agree()
+	})
+}
+
+// Writers on every node go on while the leader is closed and comes back; what was acknowledged is there, each
+// writer's in its order.
+func TestLeaderChangeLosesNothing(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		seed := openClient(t, c.nodes[0], sdk.Login{})
+		leader, followers := c.leader()
+		ctx, stop := context.WithCancel(within(t))
+		var writers sync.WaitGroup
+		acknowledged := make([][]int, len(c.nodes))
+		progress := make(chan struct{}, 1000)
+		for _, i := range followers {
+			root := fmt.Sprintf("/w%d", i)
+			seed.must(create(root, ""))
+			node := c.nodes[i]
+			writers.Go(func() { acknowledged[i] = write(ctx, t, node, root, progress) })
+		}
+		for range 50 {
+			<-progress
+		}
+		c.stop(leader)
+		c.leader()
+		for len(progress) > 0 {
+			<-progress
+		}
+		for range 50 {
+			<-progress
+		}
+		stop()
+		writers.Wait()
+		c.restart(leader)
+		reader := openClient(t, c.nodes[leader], sdk.Login{})
+		reader.must(sdk.Op{Kind: sdk.OpSync, Path: "/"})
+		for _, i := range followers {
+			root := fmt.Sprintf("/w%d", i)
+			names := reader.must(sdk.Op{Kind: sdk.OpGetChildren, Path: root}).Result.Children
+			for _, number := range acknowledged[i] {
+				if !slices.Contains(names, fmt.Sprintf("%06d", number)) {
+					t.Errorf("%s/%06d was acknowledged and is gone", root, number)
+				}
+			}
+		}
+		c.agree()
+	})
+}
