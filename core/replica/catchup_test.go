@@ -214,7 +214,7 @@ func TestMemberServesOnlyAfterItHasCaughtUp(t *testing.T) {
 	}
 }
 
-// These tests show what becomes of a follower during and after the installation of a snapshot.
+// The next four tests show what becomes of a follower during and after the installation of a snapshot.
 
 func shortLog(c *Config) { c.TrailingLogs = 1 }
 

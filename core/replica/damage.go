@@ -113,7 +113,7 @@ func (n *neededEntries) GetLog(index uint64, entry *raft.Log) error {
 //
 //   - A voter has a log that is at least as up to date as this one was. The node drops the damaged part, and the leader
 //     sends it the rest as to any follower that is behind. Meanwhile it votes as if it still had the entries
-//     (peer/repair.go).
+//     (peer/local.go).
 //   - Members with shorter or damaged logs fill the gaps, and the node has its whole log again.
 
 const (

@@ -489,7 +489,7 @@ func TestCopyOfAMemberIsRefusedWhileTheMemberRuns(t *testing.T) {
 	})
 }
 
-// These tests show what a node says when it has no leader or cannot join. Time is virtual (testing/synctest).
+// The next six tests show what a node says when it has no leader or cannot join. Time is virtual (testing/synctest).
 
 // logOutput keeps what nodes log.
 type logOutput struct {
