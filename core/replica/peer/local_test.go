@@ -166,13 +166,16 @@ func TestFirstEntryArrivesDuringASnapshot(t *testing.T) {
 }
 
 // A follower has ended raft, as after a disk failure or a retirement. Its port stays open.
-func TestFollowerWithoutRaftAcceptsNoHeartbeat(t *testing.T) {
+func TestFollowerWithoutRaftConfirmsNoLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, followers := startAll(t, "n1", "n2", "n3")
 		leader.apply(t, "a")
 		wait(time.Second)
 		if err := followers[0].raft.Shutdown().Error(); err != nil {
 			t.Fatal(err)
+		}
+		if term := leader.raft.CurrentTerm(); followers[0].transport.port.isInTerm(term) || !followers[1].transport.port.isInTerm(term) {
+			t.Error("only the follower whose raft runs may confirm a read")
 		}
 		ended := followers[0].member()
 		for range 50 {

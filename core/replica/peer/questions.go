@@ -130,10 +130,10 @@ func (p *Port) serveQuestions(conn net.Conn, hello *FollowerStream) {
 	}
 }
 
-// isInTerm reports whether this node's raft is in a term. Raft has a term in memory before it votes in it.
+// isInTerm reports whether this node's raft runs and is in a term. Raft has a term in memory before it votes in it.
 func (p *Port) isInTerm(term uint64) bool {
 	t := p.transport.Load()
-	if t == nil || !p.RaftAllowed() {
+	if t == nil || t.ctx.Err() != nil || !p.RaftAllowed() {
 		return false
 	}
 	l := t.local.Load()
