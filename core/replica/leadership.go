@@ -162,6 +162,5 @@ func (l *Log) HandOverTo(ctx context.Context, id string) error {
 	if i < 0 {
 		return fmt.Errorf("%s does not answer, or applies no entries", id)
 	}
-	to := successors[i].Server()
-	return l.raft.LeadershipTransferToServer(to.ID, to.Address).Error()
+	return l.raft.transferTo(ctx, successors[i].Server())
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/membership"
 )
 
@@ -27,10 +28,25 @@ func (l *Log) HandOver(ctx context.Context) error { return l.raft.handOver(ctx, 
 func (r *raftNode) handOver(ctx context.Context, members *membership.Node) error {
 	err := errNoSuccessor
 	for _, m := range members.Successors(ctx, r.scale.Of(answerTime)) {
-		to := m.Server()
-		if err = r.LeadershipTransferToServer(to.ID, to.Address).Error(); err == nil || r.State() != raft.Leader {
+		if err = r.transferTo(ctx, m.Server()); err == nil || r.State() != raft.Leader {
 			return nil
 		}
 	}
 	return err
+}
+
+// transferAttempts limits how often transferTo asks raft.
+const transferAttempts = 3
+
+// transferTo transfers the leadership to a voter. Raft gives up when its pipeline or its connection to the voter ends,
+// although it replaces both at once. So transferTo repeats a transfer that has failed quickly.
+func (r *raftNode) transferTo(ctx context.Context, to raft.Server) error {
+	began := time.Now()
+	for attempt := 1; ; attempt++ {
+		err := r.LeadershipTransferToServer(to.ID, to.Address).Error()
+		mayRepeat := attempt < transferAttempts && time.Since(began) < r.scale.Of(answerTime) && r.State() == raft.Leader
+		if err == nil || !mayRepeat || !sleep.For(ctx, retryLead) {
+			return err
+		}
+	}
 }

@@ -85,3 +85,20 @@ func TestSuccessorIsNear(t *testing.T) {
 		}
 	})
 }
+
+// The connections to the successor break while raft transfers the leadership, and the leader tries again.
+func TestTransferSurvivesABrokenConnection(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 2, nil, func(t *testing.T, c *testNodes) {
+		c.makeLeader(c.nodes[0])
+		c.endElections()
+		c.net.SetLatency(10 * time.Millisecond)
+		time.AfterFunc(5*time.Millisecond, func() { c.net.Break("n1", "n2") })
+		if err := c.nodes[0].log.raft.transferTo(t.Context(), memberAt("n2", "n2").Server()); err != nil {
+			t.Fatal(err)
+		}
+		if role := c.nodes[1].log.Status().Role; role == "follower" {
+			t.Error("n2 has begun no election")
+		}
+	})
+}
