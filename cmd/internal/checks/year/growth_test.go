@@ -53,7 +53,7 @@ func TestNothingGrowsWithWhatCameAndWent(t *testing.T) {
 			for range 3 { // these writes fill the streams, so they have all their files
 				m.settle()
 			}
-			firstStart := m.startCost()
+			firstStart := m.costAfterStart(m.measureStart())
 
 			m.repeat(k, k.n, 2*k.n) // the new process has filled its pools and caches afterwards
 			m.replaceLog()
@@ -67,8 +67,12 @@ func TestNothingGrowsWithWhatCameAndWent(t *testing.T) {
 				after = m.cost()
 				return k.compare(before, after)
 			})
-			lastStart := m.startCost()
-			must(t, k.compare(firstStart, lastStart))
+			var lastStart cost
+			work := m.measureStart()
+			eventually(t, func() error { // the sessions in the snapshot get a new timeout
+				lastStart = m.costAfterStart(work)
+				return k.compare(firstStart, lastStart)
+			})
 			t.Logf("running: %v\nthen: %v\nat a start: %v\nthen: %v", before, after, firstStart, lastStart)
 		})
 	}
@@ -173,12 +177,16 @@ func (m *member) cost() cost {
 	return c
 }
 
-// startCost restarts the member, and measures it. Unlike CPU time, the number of its allocations hardly depends on the
-// machine's load.
-func (m *member) startCost() cost {
+// measureStart restarts the member, and returns the number of its allocations. Unlike CPU time, that number hardly depends
+// on the machine's load.
+func (m *member) measureStart() int64 {
 	m.replaceLog()
 	m.restart()
-	work := m.profile("heap?debug=1", `# Mallocs = `) + m.profile("nats/heap?debug=1", `# Mallocs = `)
+	return m.profile("heap?debug=1", `# Mallocs = `) + m.profile("nats/heap?debug=1", `# Mallocs = `)
+}
+
+// costAfterStart measures a member that has restarted with some allocations.
+func (m *member) costAfterStart(work int64) cost {
 	c := m.cost()
 	return cost{startWork: work, heap: c[heap], natsHeap: c[natsHeap], files: c[files]}
 }

@@ -4,6 +4,7 @@ package year
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -64,11 +65,15 @@ type member struct {
 func newMembers(t *testing.T, grove string, n int, flags ...string) (all []*member) {
 	cluster, err := testcluster.New(testcluster.Options{Program: grove, Dir: t.TempDir(), Servers: n})
 	must(t, err)
+	temporary, err := os.MkdirTemp("", "year") // shorter than t.TempDir, because it holds sockets
+	must(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(temporary) })
 	t.Cleanup(cluster.Close)
 	if n > 1 {
 		flags = append(flags, "--cluster.members="+testcluster.Members(cluster.Servers))
 	}
 	for _, s := range cluster.Servers {
+		s.Env = append(s.Env, "TMPDIR="+temporary) // a start removes what the servers of other tests have left there
 		all = append(all, &member{Server: s, t: t, flags: slices.Concat([]string{
 			"--data.min_free=80MiB", "--listen.http=" + s.HTTP, "--etcd.listen=" + s.Etcd, "--nats.listen=" + s.NATS,
 			"--nats.account_streams", "--sasl.users=super:secret",
@@ -107,8 +112,21 @@ func (m *member) logIn() {
 }
 
 func (m *member) start() {
+	before := m.starts()
 	must(m.t, m.Start(m.flags...))
+	eventually(m.t, func() error { // requests would add to the allocations of a slow start
+		if m.Running() && m.starts() == before {
+			return errors.New("the member has not printed its ports")
+		}
+		return nil
+	})
 	m.logIn()
+}
+
+// starts returns how often the member has printed its ports, which it does when its frontends have started.
+func (m *member) starts() int {
+	log, _ := os.ReadFile(m.LogFile()) // the first start creates it
+	return strings.Count(string(log), "etcd (plugin)")
 }
 
 func (m *member) restart() {
