@@ -105,7 +105,7 @@ func readMessage(from *frameReader, header raft.AppendEntriesRequest) (*raft.App
 		return mark(req, storedMark), nil
 	}
 	sumSize := 0
-	if length&flagSums != 0 {
+	if length&flagSums != 0 && length != flagSums { // no leader sets the flag without entries
 		length, sumSize = length-flagSums, entrysum.Size
 	}
 	if length > maxStreamed {

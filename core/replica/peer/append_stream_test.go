@@ -3,6 +3,7 @@ package peer
 import (
 	"bufio"
 	"bytes"
+	"encoding/binary"
 	"net"
 	"slices"
 	"testing"
@@ -157,6 +158,7 @@ func FuzzAppendStream(f *testing.F) {
 	f.Add([]byte(streamAppend))
 	f.Add([]byte(streamNotice))
 	f.Add([]byte(streamStored))
+	f.Add(binary.BigEndian.AppendUint32(appendNumbers(nil, 5, 1, 5), flagSums))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		req, err := readMessage(&frameReader{r: bufio.NewReader(bytes.NewReader(data))}, raft.AppendEntriesRequest{Term: 1})
 		if err == nil && !bytes.HasPrefix(data, appendMessage(nil, req, false)) && !bytes.HasPrefix(data, appendMessage(nil, req, true)) {
