@@ -15,7 +15,7 @@ import (
 // is down, or one that has halted. No issue of hashicorp/raft is known.
 //
 // Without it a cluster has no leader for an election timeout after a leader was stopped while another voter was down. Delete
-// this file when raft asks a voter whether it runs before it transfers the leadership.
+// this file when raft asks a voter whether it runs before it transfers the leadership, and survives a broken connection.
 
 // answerTime is how long a voter may take to answer before the leadership is transferred to another one.
 const answerTime = 300 * time.Millisecond
