@@ -34,6 +34,12 @@ def fails(command: str, cause: str, **variables: str) -> None:
     print(" ", output.strip())
 
 
+def next_second() -> None:
+    """Waits for a new name: 'backup save --keep' names a backup after its second, and refuses a name that exists."""
+    second = int(time.time())
+    wait(lambda: int(time.time()) > second, "the next second begins")
+
+
 class Checks:
     def __init__(self) -> None:
         self.store = start_store()
@@ -72,11 +78,14 @@ class Checks:
     def check_refused_deletes(self) -> None:
         save = "backup save s3://backups/kept --keep 2"
         grove(save)
+        next_second()
         grove(save, AWS_REGION="")
+        next_second()
         with proxy(lambda method, _: "refuse" if method == "DELETE" else "") as endpoint:
             fails(save, "AccessDenied", AWS_ENDPOINT_URL=endpoint)
         before = set(keys("kept"))
         assert len(before) == 3, before
+        next_second()
         grove(save)
         after = set(keys("kept"))
         assert len(after) == 2 and len(after & before) == 1, after
@@ -84,6 +93,7 @@ class Checks:
     def check_refused_part(self) -> None:
         save = "backup save s3://backups/refused --keep 1"
         grove(save)
+        next_second()
         before, uploads = keys("refused"), s3("?uploads=").count(b"<Upload>")
 
         def refuse_second_part(_: str, path: str) -> str:
