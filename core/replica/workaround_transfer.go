@@ -43,6 +43,9 @@ const transferAttempts = 3
 func (r *raftNode) transferTo(ctx context.Context, to raft.Server) error {
 	began := time.Now()
 	for attempt := 1; ; attempt++ {
+		if r.State() == raft.Shutdown { // raft may still accept the transfer, and would never complete it
+			return raft.ErrRaftShutdown
+		}
 		err := r.LeadershipTransferToServer(to.ID, to.Address).Error()
 		mayRepeat := attempt < transferAttempts && time.Since(began) < r.scale.Of(answerTime) && r.State() == raft.Leader
 		if err == nil || !mayRepeat || !sleep.For(ctx, retryLead) {

@@ -1,8 +1,11 @@
 package replica
 
 import (
+	"errors"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // A leader is stopped while the first voter in the member list is down, cut off or halted, and was sent as much of the log
@@ -93,12 +96,36 @@ func TestTransferSurvivesABrokenConnection(t *testing.T) {
 		c.makeLeader(c.nodes[0])
 		c.endElections()
 		c.net.SetLatency(10 * time.Millisecond)
-		time.AfterFunc(5*time.Millisecond, func() { c.net.Break("n1", "n2") })
+		for _, ms := range []time.Duration{5, 45} { // raft sends its request on an idle connection, or dials for 40 ms
+			time.AfterFunc(ms*time.Millisecond, func() { c.net.Break("n1", "n2") })
+		}
 		if err := c.nodes[0].log.raft.transferTo(t.Context(), memberAt("n2", "n2").Server()); err != nil {
 			t.Fatal(err)
 		}
 		if role := c.nodes[1].log.Status().Role; role == "follower" {
 			t.Error("n2 has begun no election")
+		}
+	})
+}
+
+// The disk of a leader fails just before a transfer. Raft has ended, and the transfer does not wait for it.
+func TestTransferEndsAfterRaftHasEnded(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 2, nil, func(t *testing.T, c *testNodes) {
+		c.makeLeader(c.nodes[0])
+		leader := c.nodes[0].log.raft
+		leader.end()
+		for range 20 { // raft decides at random whether it accepts a transfer
+			outcome := make(chan error, 1)
+			go func() { outcome <- leader.transferTo(t.Context(), memberAt("n2", "n2").Server()) }()
+			select {
+			case err := <-outcome:
+				if !errors.Is(err, raft.ErrRaftShutdown) {
+					t.Fatalf("%v, want ErrRaftShutdown", err)
+				}
+			case <-time.After(time.Minute):
+				t.Fatal("the transfer still waits")
+			}
 		}
 	})
 }
