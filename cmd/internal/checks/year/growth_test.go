@@ -53,7 +53,7 @@ func TestNothingGrowsWithWhatCameAndWent(t *testing.T) {
 			for range 3 { // these writes fill the streams, so they have all their files
 				m.settle()
 			}
-			firstStart := m.costAfterStart(m.measureStart())
+			firstStart := m.startCost()
 
 			m.repeat(k, k.n, 2*k.n) // the new process has filled its pools and caches afterwards
 			m.replaceLog()
@@ -67,12 +67,8 @@ func TestNothingGrowsWithWhatCameAndWent(t *testing.T) {
 				after = m.cost()
 				return k.compare(before, after)
 			})
-			var lastStart cost
-			work := m.measureStart()
-			eventually(t, func() error { // the sessions in the snapshot get a new timeout
-				lastStart = m.costAfterStart(work)
-				return k.compare(firstStart, lastStart)
-			})
+			lastStart := m.startCost()
+			must(t, k.compare(firstStart, lastStart))
 			t.Logf("running: %v\nthen: %v\nat a start: %v\nthen: %v", before, after, firstStart, lastStart)
 		})
 	}
@@ -177,18 +173,13 @@ func (m *member) cost() cost {
 	return c
 }
 
-// measureStart restarts the member, and returns the number of its allocations. Unlike CPU time, that number hardly depends
-// on the machine's load.
-func (m *member) measureStart() int64 {
+// startCost restarts the member, and measures it. Unlike CPU time, the number of its allocations hardly depends on the
+// machine's load. The member gets no large write after the start, because the log's buffers would vary by megabytes.
+func (m *member) startCost() cost {
 	m.replaceLog()
 	m.restart()
-	return m.profile("heap?debug=1", `# Mallocs = `) + m.profile("nats/heap?debug=1", `# Mallocs = `)
-}
-
-// costAfterStart measures a member that has restarted with some allocations.
-func (m *member) costAfterStart(work int64) cost {
-	c := m.cost()
-	return cost{startWork: work, heap: c[heap], natsHeap: c[natsHeap], files: c[files]}
+	work := m.profile("heap?debug=1", `# Mallocs = `) + m.profile("nats/heap?debug=1", `# Mallocs = `)
+	return cost{startWork: work, heap: m.liveHeap(""), natsHeap: m.liveHeap("nats/"), files: int64(len(m.walk()))}
 }
 
 // profile returns the number after a label in one of Go's profiles.
