@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/grove-coordination/grove/adapters/internal/httplog"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -68,7 +69,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerLimit,
-		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
+		ErrorLog:          httplog.New(s.log),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 	}
 	s.listens(listener.Addr().String())

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/internal/accept"
+	"github.com/grove-coordination/grove/adapters/internal/httplog"
 	"github.com/grove-coordination/grove/adapters/internal/linger"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/usage"
@@ -84,7 +85,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 		WriteTimeout:      answerTimeout + writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerLimit,
-		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
+		ErrorLog:          httplog.New(s.log),
 
 		// The budget does not see these buffers, so they are small.
 		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 256 << 10, WriteByteTimeout: writeTimeout},

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
+	"github.com/grove-coordination/grove/adapters/internal/httplog"
 )
 
 // web is the HTTP server of a port. Each of its connections is a *relay.
@@ -25,7 +26,7 @@ func newWeb(handler http.Handler, log *slog.Logger) *web {
 	var requests context.Context
 	requests, w.cancel = context.WithCancel(context.Background())
 	w.ReadHeaderTimeout, w.MaxHeaderBytes = handshakeTimeout, client.MaxHeaders
-	w.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelDebug)
+	w.ErrorLog = httplog.New(log)
 	w.Protocols = new(http.Protocols)
 	w.Protocols.SetHTTP1(true)
 	w.Protocols.SetUnencryptedHTTP2(true) // the port has done TLS
