@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -38,7 +39,7 @@ func NewReaders(ctx context.Context, from, to Session, copies []Copied) (r Reade
 	if err != nil {
 		return r, err
 	}
-	fromKeys, toKeys := keyRoots{c: from, nodes: map[string]*sdk.Result{}}, keyRoots{c: to, nodes: map[string]*sdk.Result{}}
+	fromKeys, toKeys := keyRoots{c: from, nodes: map[string]ancestor{}}, keyRoots{c: to, nodes: map[string]ancestor{}}
 	const etcdClients, unchecked, noKey = "etcd's clients, which read keys regardless of ACLs", "unchecked", "no key"
 	told := make(map[string]bool)
 	tell := func(list *[]string, who string, c Copied) { // once for each reader
@@ -86,9 +87,12 @@ func NewReaders(ctx context.Context, from, to Session, copies []Copied) (r Reade
 // keyRoots finds the roots of etcd's keys in a cluster. It reads each node at most once.
 type keyRoots struct {
 	c     Session
-	nodes map[string]*sdk.Result // nil for a missing node
-	err   error                  // of the first request that has failed
+	nodes map[string]ancestor
+	err   error // of the first request that has failed
 }
+
+// ancestor describes a node above a copied node.
+type ancestor struct{ isMissing, isKeyRoot bool }
 
 // above returns the root of etcd's keys above a path, or "".
 func (k *keyRoots) above(ctx context.Context, path string) sdk.KeyRoot {
@@ -98,22 +102,28 @@ func (k *keyRoots) above(ctx context.Context, path string) sdk.KeyRoot {
 		}
 		node, known := k.nodes[path[:i]]
 		if !known {
-			k.err = ask(ctx, func(ctx context.Context) error {
-				result, err := k.c.Do(ctx, sdk.Op{Kind: sdk.OpGetNode, Path: path[:i]})
-				if !errors.Is(err, sdk.CodeNoNode) {
-					node = &sdk.Result{Attributes: result.Attributes}
-				}
-				return err
-			})
+			node, k.err = readAncestor(ctx, k.c, path[:i])
 			k.nodes[path[:i]] = node
 		}
-		if node == nil {
+		if node.isMissing {
 			break
-		} else if node.Attributes.Revision != 0 {
+		} else if node.isKeyRoot {
 			return sdk.KeyRoot(path[:i])
 		}
 	}
 	return ""
+}
+
+func readAncestor(ctx context.Context, c Session, path string) (node ancestor, err error) {
+	err = ask(ctx, func(ctx context.Context) error {
+		result, err := c.Do(ctx, sdk.Op{Kind: sdk.OpGetNode, Path: path})
+		node = ancestor{isMissing: errors.Is(err, sdk.CodeNoNode), isKeyRoot: err == nil && result.Attributes.Revision != 0}
+		if errors.Is(err, sdk.CodeNoAuth) { // as for the owner of a space below the root
+			node.isKeyRoot = path == admit.UsualKeyRoot
+		}
+		return err
+	})
+	return node, err
 }
 
 // SpaceRoots returns the paths of the spaces that the client may see.
