@@ -94,6 +94,41 @@ func TestTopCountsAtAllMembers(t *testing.T) {
 	})
 }
 
+// A script of a service account connects for each request, so none of its connections is open at the end of the interval.
+func TestTopNamesTheAccountOfShortConnections(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := newWorkstation(t)
+		w.startCluster(1, "")
+		w.works("role add shop.app /shop:r"+annsLogin, "")
+		w.works("user add shop.app --service --role shop.app --password secret"+annsLogin, "")
+		top := w.keepRunning("top --interval 20s" + adminProfile)
+		for range 2 {
+			w.works("ls /shop --user shop.app:secret"+adminProfile, "")
+		}
+		time.Sleep(20 * time.Second)
+		top.printed(` n1 +shop\.app\n.* n1 +shop\.app\n`, "^$")
+	})
+}
+
+// The owner of a space may not read the nodes above it, one of which can be the root of etcd's keys.
+func TestOwnerCopiesEscapedNamesBelowAClosedNode(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := newWorkstation(t)
+		w.startCluster(1, "")
+		for _, space := range []string{"etcd", "teams"} {
+			path := "/" + space + "/a"
+			w.works("create --acl sasl:admin:cdrwa /"+space+adminProfile, "")
+			w.works("space add "+space+" "+path+" --owner ann"+adminProfile, "")
+			w.expect(1, "", "get /"+space+annsLogin, "")
+			w.works("create -p "+path+"/old/100%25 x"+annsLogin, "")
+			w.works("cp -r "+path+"/old "+path+"/new"+annsLogin, "2 created")
+			w.works("mv "+path+"/new "+path+"/live"+annsLogin, "")
+			w.works("get "+path+"/live/100%25"+annsLogin, "^x")
+		}
+		w.works("cp /teams/a/old/100%25 /etcd/a/100%"+annsLogin+" --allow-new-readers", "encodes no key")
+	})
+}
+
 func TestCommandsNameTheProtocolOfAWrongPort(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := newWorkstation(t)

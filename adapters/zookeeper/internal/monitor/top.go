@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
@@ -35,14 +37,18 @@ type TopClient struct {
 	ReadLatency  float64 `json:"read_latency_ms"`
 	WriteLatency float64 `json:"write_latency_ms"`
 
-	User   string `json:"user,omitempty"`   // as access.UserOf names it; only if the paths are counted
+	User   string `json:"user,omitempty"`   // as userOf names it; only if the paths are counted
 	Member string `json:"member,omitempty"` // only in a list of several members
 }
 
-// Top compares the counters of all connections before and after a duration, or the end of ctx. With withPaths it also
-// counts the requests for each path meanwhile, and names the users.
+// Top compares the counters of all connections before and after a duration, or the end of ctx. It includes the connections
+// that end meanwhile. With withPaths it also counts the requests for each path, and names the users.
 func (a Admin) Top(ctx context.Context, during time.Duration, withPaths bool) Top {
-	before := a.sample()
+	before := sample(a.openConnections())
+	var stops []func() []*stats.Conn
+	for _, m := range a.monitors() {
+		stops = append(stops, m.counters.CollectEnded())
+	}
 	var paths stats.PathCounter
 	if withPaths {
 		for _, m := range a.monitors() {
@@ -54,11 +60,15 @@ func (a Admin) Top(ctx context.Context, during time.Duration, withPaths bool) To
 	defer cancel()
 	<-ctx.Done()
 	top := Top{Seconds: time.Since(began).Seconds(), Clients: []TopClient{}}
-	for c, now := range a.sample() {
+	conns := a.openConnections()
+	for _, stop := range stops {
+		conns = append(conns, stop()...)
+	}
+	for c, now := range sample(conns) {
 		if client := now.since(before[c]); client.Requests > 0 {
 			client.Address = c.Remote.String()
 			if who := c.State().Identities; withPaths && who != nil {
-				client.User = access.UserOf(who())
+				client.User = userOf(who())
 			}
 			top.Clients = append(top.Clients, client)
 		}
@@ -73,6 +83,18 @@ func (a Admin) Top(ctx context.Context, during time.Duration, withPaths bool) To
 	return top
 }
 
+// userOf is like access.UserOf, but names a service account itself, so that an administrator can revoke its access.
+func userOf(who []sdk.Identity) string {
+	user := access.UserOf(who)
+	for _, id := range slices.Backward(who) {
+		if id.Scheme == sdk.SchemeCredential && strings.HasSuffix(user, ".*") && access.UserOf([]sdk.Identity{id}) == user {
+			account, _, _ := strings.Cut(id.ID, "/")
+			return account
+		}
+	}
+	return user
+}
+
 // usage holds what a connection has done up to some moment.
 type usage struct {
 	session           int64
@@ -80,14 +102,19 @@ type usage struct {
 	bytesIn, bytesOut int64
 }
 
-// sample returns the usage of every open connection.
-func (a Admin) sample() map[*stats.Conn]usage {
-	all := make(map[*stats.Conn]usage)
+func (a Admin) openConnections() (all []*stats.Conn) {
 	for _, m := range a.monitors() {
-		for _, c := range m.port.Connections() {
-			state := c.State()
-			all[c] = usage{session: state.SessionID, totals: state.Share, bytesIn: c.BytesIn.Load(), bytesOut: c.BytesOut.Load()}
-		}
+		all = append(all, m.port.Connections()...)
+	}
+	return all
+}
+
+// sample returns the usage of some connections.
+func sample(conns []*stats.Conn) map[*stats.Conn]usage {
+	all := make(map[*stats.Conn]usage)
+	for _, c := range conns {
+		state := c.State()
+		all[c] = usage{session: state.SessionID, totals: state.Share, bytesIn: c.BytesIn.Load(), bytesOut: c.BytesOut.Load()}
 	}
 	return all
 }

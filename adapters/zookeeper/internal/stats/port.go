@@ -17,8 +17,29 @@ type Port struct {
 
 	Paths PathTap
 
-	mu     sync.Mutex // guards closed
+	mu     sync.Mutex // guards the fields below
 	closed Totals
+	ended  map[*[]*Conn]bool // a list for each running call of CollectEnded
+}
+
+// maxEnded is how many connections CollectEnded returns.
+const maxEnded = 10_000
+
+// CollectEnded keeps the connections that end from now on. The caller must call stop, which returns them.
+func (p *Port) CollectEnded() (stop func() []*Conn) {
+	list := new([]*Conn)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.ended == nil {
+		p.ended = make(map[*[]*Conn]bool)
+	}
+	p.ended[list] = true
+	return func() []*Conn {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.ended, list)
+		return *list
+	}
 }
 
 // AddClosed keeps the share of a connection that has ended.
@@ -27,6 +48,11 @@ func (p *Port) AddClosed(c *Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed.Add(&share)
+	for list := range p.ended {
+		if len(*list) < maxEnded {
+			*list = append(*list, c)
+		}
+	}
 }
 
 // Closed returns the totals of the connections that have ended since ResetClosed.

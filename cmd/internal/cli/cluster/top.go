@@ -45,7 +45,8 @@ func topCommand(env *cli.Env) *cobra.Command {
 		Use:   "top",
 		Short: "Show the busiest clients and paths of the cluster, until interrupted",
 		Long: "Show which ZooKeeper clients of all members send the most requests, and which paths they read and write. The list is\n" +
-			"renewed until you interrupt the command. Only administrators see the users and paths.\n\n" +
+			"renewed until you interrupt the command. Only administrators see the users and paths. Each port also counts\n" +
+			"up to 10,000 connections that end during the interval.\n\n" +
 			"Requests of other frontends are not counted. 'grove space list' has the writes of each space through all frontends.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
