@@ -21,7 +21,7 @@ func memberMoveLeaderCommand(env *cli.Env) *cobra.Command {
 		Use: "move-leader ID", Short: "Transfer the leadership to a voting member", Args: cli.RangeArgs(1, 1),
 		Long: "Transfer the leadership to a voting member, and wait until it leads. Any member accepts the command. The members\n" +
 			"briefly delay writes, and keep their clients.\n\n" +
-			"The exit status is 1 if the member is unknown, an observer, down, or lags behind the leader.",
+			"The exit status is 1 if the member is unknown, an observer or down, lags behind the leader, or loses the election.",
 		PreRun: func(cmd *cobra.Command, _ []string) {
 			if !cmd.Flags().Changed("timeout") {
 				env.Conn.Timeout = reconfigTimeout
