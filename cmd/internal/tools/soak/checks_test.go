@@ -3,6 +3,7 @@ package soak
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -167,6 +168,16 @@ func TestBadSettingsAreRefused(t *testing.T) {
 	} {
 		if err := cfg.Check(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %v, want %q", err, want)
+		}
+	}
+}
+
+// A single server has the only copy of the data, so the soak would report its own deletion as lost writes.
+func TestOnlyOneOfSeveralServersLosesItsData(t *testing.T) {
+	for nodes, want := range map[int]bool{1: false, 2: true, 3: true} {
+		kinds := (&cluster{cfg: &Config{NATS: true, Nodes: nodes}}).kinds()
+		if got := slices.ContainsFunc(kinds, func(f fault) bool { return f.name == "loss of data" }); got != want {
+			t.Errorf("%d servers: the faults include the loss of data: %v", nodes, got)
 		}
 	}
 }

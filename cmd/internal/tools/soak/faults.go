@@ -109,7 +109,8 @@ func (c *cluster) kinds() []fault {
 	if c.cfg.NATS && (c.cfg.Load || c.cfg.Crowd > 0) && len(c.cfg.asked) > 0 { // without restores, no loss is excused
 		kinds = slices.Concat(kinds, natsFaults)
 	} else if c.cfg.NATS {
-		kinds = slices.Concat(kinds, natsFaults, restores)
+		possible := slices.DeleteFunc(slices.Clone(restores), func(f fault) bool { return f.nodes > c.cfg.Nodes })
+		kinds = slices.Concat(kinds, natsFaults, possible)
 		if c.mounted != nil {
 			kinds = append(kinds, fullDisk)
 		}

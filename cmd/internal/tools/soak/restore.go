@@ -12,7 +12,7 @@ import (
 // restores are the faults that an operator repairs from outside of the cluster.
 var restores = []fault{
 	{name: "restore of the cluster", do: (*cluster).save, undo: (*cluster).restore},
-	{name: "loss of data", do: (*cluster).lose, undo: func(c *cluster, n *node) error { return c.start(n) }},
+	{name: "loss of data", do: (*cluster).lose, undo: func(c *cluster, n *node) error { return c.start(n) }, nodes: 2},
 }
 
 // save makes a backup of one node, as an operator does: it stops it for that. The others go on.
