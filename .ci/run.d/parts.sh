@@ -124,10 +124,10 @@ part_whole-soak() {
 
 part_whole-soak-long() {
   once .ci/packages strace
-  once .ci/mirrors.d/soak --duration 5m --every 1s --seed "$RANDOM"
   once .ci/mirrors.d/soak planted
   once "$CI_BIN/grove" soak --whole --duration 1ms --every 500ms --writers 2 --memory-limit 512MiB --faults delete-lease
   once .ci/gotest -tags slow,planted -count=1 -timeout 30m -run TestWholeSoak ./cmd/internal/checks/faults
+  once .ci/mirrors.d/soak --duration 5m --every 1s --seed "$RANDOM" # the longest step comes last
 }
 
 part_crowd-soak() {
