@@ -120,5 +120,9 @@ func TestConsumerGoesOnWhenAllCopiesAreDamaged(t *testing.T) {
 	_, consumer = durable(t, strings.Join([]string{c.url(0), c.url(1), c.url(2)}, ","), "mine")
 	same(t, "after the repair", take(t, consumer, 1), []string{"grove.gap"})
 	c.write("b", 1)
-	same(t, "the next change", take(t, consumer, 1), written("b", 0, 1))
+	next := take(t, consumer, 1)
+	if next[0] == "grove.gap" { // the publisher repeats a gap if it could not clear the stream's mark
+		next = take(t, consumer, 1)
+	}
+	same(t, "the next change", next, written("b", 0, 1))
 }
