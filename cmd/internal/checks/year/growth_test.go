@@ -3,6 +3,7 @@
 package year
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/grove-coordination/grove/cmd/internal/checks/program"
@@ -128,6 +130,29 @@ func (m *member) settle() {
 	})
 }
 
+// awaitPublished waits until the shared stream has the last write of settle. The change log is short, so a stream that is
+// a few writes behind would need a gap and a snapshot at the next start.
+func (m *member) awaitPublished() {
+	tick, _, err := m.session.Exists(m.t.Context(), "/tick")
+	must(m.t, err)
+	const guest = "" // an account would get a stream of its own
+	must(m.t, m.withJetStream(m.t.Context(), guest, func(ctx context.Context, js jetstream.JetStream) error {
+		stream, err := js.Stream(ctx, "GROVE")
+		if err != nil {
+			return err
+		}
+		last, err := stream.GetMsg(ctx, stream.CachedInfo().State.LastSeq)
+		if err != nil {
+			return err
+		}
+		zxid, err := strconv.ParseInt(last.Header.Get("Grove-Zxid"), 10, 64)
+		if err == nil && zxid < tick.Mzxid {
+			return fmt.Errorf("the stream ends with zxid %d, and the tree with %d", zxid, tick.Mzxid)
+		}
+		return err
+	}))
+}
+
 func (m *member) newestSnapshot() (name string, bytes int64) {
 	var newest fs.FileInfo
 	for path, info := range m.walk() {
@@ -177,6 +202,7 @@ func (m *member) cost() cost {
 // machine's load. The member gets no large write after the start, because the log's buffers would vary by megabytes.
 func (m *member) startCost() cost {
 	m.replaceLog()
+	m.awaitPublished()
 	m.restart()
 	work := m.profile("heap?debug=1", `# Mallocs = `) + m.profile("nats/heap?debug=1", `# Mallocs = `)
 	return cost{startWork: work, heap: m.liveHeap(""), natsHeap: m.liveHeap("nats/"), files: int64(len(m.walk()))}
