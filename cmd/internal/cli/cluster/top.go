@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"slices"
@@ -46,7 +47,8 @@ func topCommand(env *cli.Env) *cobra.Command {
 		Short: "Show the busiest clients and paths of the cluster, until interrupted",
 		Long: "Show which ZooKeeper clients of all members send the most requests, and which paths they read and write. The list is\n" +
 			"renewed until you interrupt the command. Only administrators see the users and paths. Each port also counts\n" +
-			"up to 10,000 connections that end during the interval.\n\n" +
+			"up to 10,000 connections that end during the interval. The last table adds up the clients of each user, from the 1,000\n" +
+			"busiest clients of each member.\n\n" +
 			"Requests of other frontends are not counted. 'grove space list' has the writes of each space through all frontends.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -70,7 +72,7 @@ func topCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVar(&o.once, "once", false, "print one list and end")
 	cmd.Flags().BoolVar(&o.all, "all-members", false, "count at all members; that is the default, except with --json or --admin")
 	cmd.Flags().DurationVar(&o.interval, "interval", 2*time.Second, "count for this time before each list")
-	cmd.Flags().IntVar(&o.rows, "rows", 15, "most clients and most paths in a list")
+	cmd.Flags().IntVar(&o.rows, "rows", 15, "most rows in each table")
 	cmd.Flags().StringVar(&o.sort, "sort", "requests", "order of the clients: by requests, bytes or latency")
 	return cmd
 }
@@ -248,9 +250,30 @@ func writeTop(out *cli.Output, top *clusterTop, rows int) error {
 		return nil
 	}
 	fmt.Fprintln(out.Stdout)
-	return out.PrintTable("READS/S\tWRITES/S\tPATH", func(row func(...any)) {
+	err = out.PrintTable("READS/S\tWRITES/S\tPATH", func(row func(...any)) {
 		for _, path := range top.Paths[:min(rows, len(top.Paths))] {
 			row(perSecond(path.Reads), perSecond(path.Writes), quoteIfUnprintable(path.Path))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(out.Stdout)
+	return writeTopUsers(out, top, rows)
+}
+
+// writeTopUsers adds up the clients of each user. A user who connects for each request has no busy client.
+func writeTopUsers(out *cli.Output, top *clusterTop, rows int) error {
+	requests, clients := make(map[string]int64), make(map[string]int)
+	for _, client := range top.Clients {
+		user := cmp.Or(client.User, "-")
+		requests[user] += client.Requests
+		clients[user]++
+	}
+	users := slices.SortedFunc(maps.Keys(requests), func(a, b string) int { return cmp.Or(cmp.Compare(requests[b], requests[a]), cmp.Compare(a, b)) })
+	return out.PrintTable("REQUESTS/S\tCLIENTS\tUSER", func(row func(...any)) {
+		for _, user := range users[:min(rows, len(users))] {
+			row(formatRate(float64(requests[user])/top.Seconds), clients[user], quoteIfUnprintable(user))
 		}
 	})
 }

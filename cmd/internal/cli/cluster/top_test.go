@@ -21,6 +21,18 @@ func TestTopFigures(t *testing.T) {
 	}
 }
 
+// The user web connects for each request, so the busiest client belongs to another user.
+func TestTopAddsTheClientsOfAUser(t *testing.T) {
+	var text strings.Builder
+	clients := append([]zookeeper.TopClient{{User: "ann", Requests: 10}}, slices.Repeat([]zookeeper.TopClient{{User: "web", Requests: 2}}, 50)...)
+	if err := writeTop(&cli.Output{Stdout: &text}, &clusterTop{Top: zookeeper.Top{Seconds: 2, Clients: clients, Paths: []zookeeper.TopPath{}}}, 1); err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Join(strings.Fields(text.String()), " "); !strings.HasSuffix(got, "CLIENTS USER 50 50 web") {
+		t.Error(got)
+	}
+}
+
 func TestTopAddsThePathsOfMembers(t *testing.T) {
 	var sum clusterTop
 	sum.add("n1", zookeeper.Top{Paths: []zookeeper.TopPath{{Path: "/a", Reads: 5}, {Path: "/b", Writes: 3}}})
