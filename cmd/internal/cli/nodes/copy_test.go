@@ -46,7 +46,7 @@ func TestCopyAndMoveKeepEveryKindOfNode(t *testing.T) {
 		c.run("cp -r /one /x/two --dry-run", 0, "dry run: 8 created")
 		c.run("mv /one /x/two --dry-run", 0, "dry run: 8 created, 0 changed, 8 deleted")
 		c.nodes("/x", "absent")
-		if out := c.run("cp -r /one /x/two", 0, "8 created"); strings.Contains(out, "warning") {
+		if out := c.run("cp -r /one /x/two", 0, "8 created", "warning: missing parents"); strings.Count(out, "warning") != 1 {
 			t.Error(out)
 		}
 		c.run("cp -r --delete /one /x/two --json", 0, `"changes":[]`)
@@ -239,6 +239,17 @@ func TestUndoRefusesAfterALaterChange(t *testing.T) {
 		c.create("/c/other", "1", sdk.ModePersistent)
 		c.interfere(1, func() { c.set("/c/other", "2") })
 		c.run("import DIR /c", 0, "would also revert another client's change of /c/other")
+	})
+}
+
+func TestCopyNamesTheMissingParents(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.create("/a/x", "1", sdk.ModePersistent)
+		c.run("cp -r /a /typo/q/r --dry-run", 0, "missing parents that are created too: 2, such as /typo\n")
+		c.run("mv /a /typo/r", 0, "missing parents that are created too: 1, such as /typo\n")
+		if out := c.run("cp -r /typo/r /typo/s", 0, "2 created"); strings.Contains(out, "missing parents") {
+			t.Errorf("below an existing parent: %s", out)
+		}
 	})
 }
 

@@ -170,6 +170,7 @@ func (im *Import) readAbove(ctx context.Context, plan *Plan, spaces []string) (o
 	}
 	parent, _ := sdk.SplitPath(im.Root)
 	if len(missing) > 0 {
+		plan.notice("missing parents that are created too", missing)
 		ops = []sdk.Op{{Kind: sdk.OpCheckAbsent, Path: parent}, {Kind: sdk.OpPut, Path: parent}}
 	}
 	if slices.ContainsFunc(missing, func(path string) bool { return slices.Contains(spaces, path) }) {
