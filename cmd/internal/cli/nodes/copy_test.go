@@ -242,6 +242,23 @@ func TestUndoRefusesAfterALaterChange(t *testing.T) {
 	})
 }
 
+func TestUndoRefusesToDeleteANodeWithALaterACL(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.keepHistory("/c")
+		c.files("site", "good")
+		c.undoOf("import DIR /c")
+		c.files("site", "typo", "access", "allow")
+		undo := c.undoOf("import DIR /c")
+		c.run("setacl /c/site world:anyone:rwa", 0)
+		c.run(undo+" --dry-run", 0, "1 changed, 1 deleted")
+
+		c.run("setacl /c/access world:anyone:ra", 0)
+		c.run(undo, 1, "later change: /c/access, ", "nothing is written")
+		c.run(undo+" --json", 1, `{"later":["/c/access"]}`)
+		c.nodes("/c/site", "typo", "/c/access", "allow")
+	})
+}
+
 func TestCopyNamesTheMissingParents(t *testing.T) {
 	withCheckout(t, func(c checkout) {
 		c.create("/a/x", "1", sdk.ModePersistent)

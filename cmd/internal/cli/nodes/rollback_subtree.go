@@ -65,18 +65,18 @@ func (s *subtreeRollback) refuseLaterChanges(ctx context.Context, out *cli.Outpu
 	} else if len(later) == 0 {
 		return nil
 	}
-	var lines, paths []string
-	for i, t := range later {
-		line := "later change: " + t.Path
+	var lines []string
+	for i, path := range later {
+		line := "later change: " + path
 		if i < maxAuthors {
-			if changes, _ := history.Changes(ctx, c, t.Path); len(changes) > 0 { // the path alone is enough
+			if changes, _ := history.Changes(ctx, c, path); len(changes) > 0 { // the path alone is enough
 				last := changes[len(changes)-1]
 				line += fmt.Sprintf(", %v at %s by %s", last.Kind, cli.FormatTime(last.Time), cmp.Or(strings.Join(last.Who, " "), "-"))
 			}
 		}
-		lines, paths = append(lines, line), append(paths, t.Path)
+		lines = append(lines, line)
 	}
-	return cmp.Or(out.PrintList(lines, map[string]any{"later": paths}), fmt.Errorf("the subtree has changed since zxid %d; "+
+	return cmp.Or(out.PrintList(lines, map[string]any{"later": later}), fmt.Errorf("the subtree has changed since zxid %d; "+
 		"undo the later changes first, or leave out --if-unchanged-since to revert them too", s.since))
 }
 

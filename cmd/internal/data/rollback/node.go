@@ -18,6 +18,8 @@ type node struct {
 	core.ChangedNode
 	live *subtree.Live  // nil if it is deleted
 	old  history.Change // has the data at the point, unless the node was added
+
+	aclZxid int64 // of the last change of its ACL, or 0
 }
 
 func (r *Rollback) read(ctx context.Context, changed core.ChangedNode) (n *node, err error) {
@@ -32,6 +34,11 @@ func (r *Rollback) read(ctx context.Context, changed core.ChangedNode) (n *node,
 		return n, nil
 	}
 	changes, err := history.Changes(ctx, r.client, n.Path)
+	for _, c := range changes {
+		if c.Kind == sdk.ACLChanged {
+			n.aclZxid = c.Zxid
+		}
+	}
 	if err != nil || n.Added { // even an added node needs a history, or nothing could undo its delete
 		return n, err
 	}
@@ -79,6 +86,7 @@ func (r *Rollback) choose(ctx context.Context, nodes []*node) error {
 			continue
 		case n.Added:
 			deletedBelow[parent]++
+			r.lostACLs[n.Path] = n.aclZxid
 		case n.isRestored():
 			continue
 		case n.live == nil && n.Expired && !createdBelow[n.Path]:

@@ -29,6 +29,8 @@ type Rollback struct {
 	cluster *subtree.Cluster
 	root    string
 	guards  []sdk.Op
+
+	lostACLs map[string]int64 // for each node that the rollback deletes, the zxid of the last change of its ACL
 }
 
 // Prepare reads what a rollback needs, and fails unless it knows the earlier state of every node. Each request gets the full
@@ -46,7 +48,7 @@ func Prepare(ctx context.Context, c *client.Client, point core.ChangedRequest) (
 	if err != nil {
 		return nil, err
 	}
-	r := &Rollback{To: changed.After, From: changed.Until, client: c, cluster: cluster, root: point.Path}
+	r := &Rollback{To: changed.After, From: changed.Until, client: c, cluster: cluster, root: point.Path, lostACLs: make(map[string]int64)}
 	slices.SortFunc(changed.Nodes, func(a, b core.ChangedNode) int { return subtree.ComparePaths(a.Path, b.Path) })
 	nodes, err := subtree.Parallel(ctx, changed.Nodes, r.read)
 	if err != nil {
@@ -63,16 +65,27 @@ func Prepare(ctx context.Context, c *client.Client, point core.ChangedRequest) (
 
 var errNeverExisted = errors.New("the node does not exist, and did not exist at that point")
 
-// ChangedSince returns the nodes that differ from their state at a zxid, as the targets of a rollback to that zxid. The
-// guards of Write cover all that follows, because Prepare has read an earlier state than this method.
-func (r *Rollback) ChangedSince(ctx context.Context, zxid int64) ([]dirimport.Target, error) {
+// ChangedSince returns the paths of the nodes that differ from their state at a zxid. An ACL counts only if the rollback
+// deletes its node, because other nodes keep their ACLs. The guards of Write cover later changes of data, because
+// Prepare has read an earlier state than this method.
+func (r *Rollback) ChangedSince(ctx context.Context, zxid int64) ([]string, error) {
 	later, err := Prepare(ctx, r.client, core.ChangedRequest{Path: r.root, After: zxid})
 	if errors.Is(err, errNeverExisted) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	return later.Targets, nil
+	var paths []string
+	for _, t := range later.Targets {
+		paths = append(paths, t.Path)
+	}
+	for path, changed := range r.lostACLs {
+		if changed > zxid {
+			paths = append(paths, path)
+		}
+	}
+	slices.SortFunc(paths, subtree.ComparePaths)
+	return slices.Compact(paths), nil
 }
 
 // earlierRefusals lists the codes with which an earlier release refuses a core.ChangedRequest. Release 0.7.0 answers null.
