@@ -4,5 +4,5 @@
 set -euo pipefail
 clone=$(mktemp -d)
 trap 'rm -rf "$clone"' EXIT
-git clone -q "$(dirname "$0")/../.." "$clone"
+git clone -q --dissociate "$(dirname "$0")/../.." "$clone" # cyclonedx-gomod cannot read objects that a clone borrows
 "$clone/.ci/release" "$1" "linux/$(go env GOHOSTARCH)"
