@@ -8,6 +8,11 @@ The name is random: with a hash, a return to earlier rules could find their fini
 */}}
 {{- $ttl := and (not .Release.IsUpgrade) .Values.secretsJobTTL }}
 {{- $suffix := empty $ttl | ternary "-rules" (print "-rules-" (randAlphaNum 8 | lower)) }}
+{{- /*
+If the Secret is missing, the upgrade makes a new CA. The job gets that CA at once, and the members up to two minutes later.
+Kubernetes waits 30 seconds in all for two retries, and 150 for four. With kubectl, the chart cannot look for the Secret.
+*/}}
+{{- $newCA := or $ttl (and .Release.IsUpgrade (not (lookup "v1" "Secret" .Release.Namespace (include "grove.tlsSecret" . | trimAll "\"")))) }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -24,7 +29,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
-  backoffLimit: 2
+  backoffLimit: {{ if $newCA }}4{{ else }}2{{ end }}
   {{- with $ttl }}
   ttlSecondsAfterFinished: {{ . }}
   {{- end }}
