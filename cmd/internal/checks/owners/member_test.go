@@ -78,6 +78,8 @@ func (m *member) report() {
 	m.t.Logf("the member had at most %d MiB", m.peak.Load()>>20)
 	if m.t.Failed() {
 		log := readFile(m.t, m.LogFile())
+		ends := regexp.MustCompile(`(?m)^.*(plugin ended|panic|fatal error).*$`).FindAllString(log, 10)
+		m.t.Log("its lines about ended frontends:\n" + strings.Join(ends, "\n"))
 		m.t.Log("the end of its log:\n" + log[max(0, len(log)-1000):])
 	}
 }
