@@ -66,6 +66,8 @@ func (p *supervised) state() State {
 	case p.running:
 		state.State = Starting
 		state.LastError = p.secrets.hide(notReady.Error())
+	case p.starts == 0: // its goroutine has not run yet
+		state.State = Starting
 	default:
 		state.State = Waiting
 	}

@@ -227,3 +227,11 @@ func TestBadSpecsStartNothing(t *testing.T) {
 		}
 	}
 }
+
+// The banner of a server waits for the plugins that are starting, and prints no address for a plugin that has ended.
+func TestPluginIsStartingBeforeItsFirstRun(t *testing.T) {
+	var p supervised
+	if got := p.state().State; got != Starting {
+		t.Errorf("got %q, want %q", got, Starting)
+	}
+}
