@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -26,6 +27,9 @@ type Spec struct {
 	Grant    Grant    // what it may do; the zero value grants sessions that can do nothing
 	SHA256   string   // of the executable, in hexadecimal; "" for any
 	Folder   string   // for its socket, if the system has no folder for temporary files; "" for none
+
+	// Inherited has variables of this process, each as NAME=VALUE. Env overrides them. The log does not hide their values.
+	Inherited []string
 
 	// Listen is the address of a socket that stays open across restarts of Command; "" for none. See [plugin.Listener].
 	Listen string
@@ -107,7 +111,8 @@ func (s Spec) frontend(log *slog.Logger, port *port) (sdk.Frontend, error) {
 		return nil, err
 	}
 	command := plugin.Command{
-		Name: s.Name, Path: s.Command, Args: s.Args, Env: s.Env, Settings: s.Settings, SHA256: pin, Log: log, Folder: s.Folder,
+		Name: s.Name, Path: s.Command, Args: s.Args, Settings: s.Settings, SHA256: pin, Log: log, Folder: s.Folder,
+		Env: slices.Concat(s.Inherited, s.Env),
 	}
 	if s.Listen != "" {
 		command.Socket = func() (*os.File, error) { return port.open(s.Listen) }

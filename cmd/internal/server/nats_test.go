@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/json"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/plugins"
 )
 
 // Every setting of the publisher is a key of the server, and gets its value.
@@ -97,4 +99,28 @@ func TestPublisherGetsItsShareOfTheMemory(t *testing.T) {
 			t.Errorf("arguments %q, want %q", got, want)
 		}
 	}
+}
+
+func TestOnlyTheMembersOwnProgramInheritsItsSecrets(t *testing.T) {
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := []string{"SSL_CERT_FILE", "ANN_PASSWORD", "HTTPS_PROXY", "GROVE_TOKEN", "PLUGIN_MIN_PORT", "GOMEMLIMIT"}
+	for _, name := range names {
+		t.Setenv(name, "value")
+	}
+	check := func(who string, spec plugins.Spec, err error, want int) {
+		t.Helper()
+		got := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !slices.Contains(spec.Inherited, name+"=value") })
+		if err != nil || !slices.Equal(got, names[:want]) {
+			t.Errorf("%s inherits %q, want %q: %v", who, got, names[:want], err)
+		}
+	}
+	spec, err := natsSpec(new(config.Default()), nil, nil, 0)
+	check("the NATS process", spec, err, 3)
+	spec, err = pluginSpec(config.Frontend{Command: self, Args: []string{"frontend", "etcd"}})
+	check("a second port for etcd's clients", spec, err, 3)
+	spec, err = pluginSpec(config.Frontend{Command: "sh", Args: []string{"frontend", "nats"}})
+	check("another program with the same arguments", spec, err, 1)
 }
