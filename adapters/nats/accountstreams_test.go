@@ -516,7 +516,8 @@ func TestStatusNamesTheConsumersThatGetNothing(t *testing.T) {
 		declare(t, ben, "worker", "grove.*.b")
 		declare(t, token, "fine", "grove.*.red.>", "grove.gap")
 		declare(t, token, "outside", "grove.*.blue.>")
-		if _, err := jetStream(t, token).CreatePushConsumer(untilHang(t), "GROVE", jetstream.ConsumerConfig{Durable: "push", DeliverSubject: "mine"}); err != nil {
+		unchecked, _ := jetstream.NewWithAPIPrefix(token, "$JS.HELD.home") // release 0.9.0 has accepted this consumer
+		if _, err := unchecked.CreatePushConsumer(untilHang(t), "GROVE", jetstream.ConsumerConfig{Durable: "push", DeliverSubject: "mine"}); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "the replacement is noted", func() bool { return findings(t, ann)["worker"] != "" })

@@ -1,8 +1,10 @@
 package embedded
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
@@ -16,6 +18,9 @@ const (
 	waitingPrefix  = heldPrefix + "waiting." // until the login's stream is ready
 	toStreamPrefix = heldPrefix + "home."
 )
+
+// createRequests always get waitingPrefix, so that [WaitingRequest.Pass] sees them.
+var createRequests = []string{createRequest + ">", "CONSUMER.DURABLE.>"}
 
 // The limits of the requests that wait in one login account. NATS drops further ones.
 const (
@@ -41,13 +46,16 @@ func (s *Server) TakeWithBucket(stream int64, bucket string, kept Kept) (*LoginA
 	if bucket != "" {
 		requests = append(requests, bucketRequests(bucket)...)
 	}
-	if len(requests) > 0 {
-		if err := mapToGlobal(r.account, s.domain, requests); err != nil {
-			return nil, err
+	err = mapToGlobal(r.account, s.domain, requests)
+	for _, prefix := range s.domain.apiPrefixes() {
+		for _, request := range createRequests { // NATS applies the first mapping that matches
+			err = errors.Join(err, r.account.AddMapping(prefix+request, waitingPrefix+request))
 		}
+	}
+	if len(requests) > 0 {
 		s.subscriptions.updateClaims(r.account, r.claimsWithoutStream())
 	}
-	return r, r.mapRequests(waitingPrefix)
+	return r, errors.Join(err, r.mapRequests(waitingPrefix))
 }
 
 // mapRequests gives the JetStream requests of the clients another prefix.
@@ -81,7 +89,9 @@ func (r *LoginAccount) claimsWithoutStream() *jwt.AccountClaims {
 		claimImports(claims, server.DEFAULT_GLOBAL_ACCOUNT, jwt.Stream, []string{PushPrefix + ".>"})
 	}
 	for _, prefix := range r.server.domain.apiPrefixes() {
-		claims.AddMapping(jwt.Subject(prefix+">"), jwt.WeightedMapping{Subject: waitingPrefix + ">"})
+		for _, request := range append([]string{">"}, createRequests...) {
+			claims.AddMapping(jwt.Subject(prefix+request), jwt.WeightedMapping{Subject: jwt.Subject(waitingPrefix + request)})
+		}
 	}
 	return claims
 }
@@ -92,7 +102,8 @@ func claimImports(claims *jwt.AccountClaims, from string, kind jwt.ExportType, s
 	}
 }
 
-// Release lets the JetStream requests of an attached login account go straight to its stream account.
+// Release lets the JetStream requests of an attached login account go straight to its stream account, except those that
+// create consumers.
 func (r *LoginAccount) Release() error { return r.mapRequests(toStreamPrefix) }
 
 // Waiting subscribes to the requests that wait, on a connection of [LoginAccount.ConnectPipe].
@@ -111,8 +122,15 @@ func (r *LoginAccount) Waiting(conn *nats.Conn, handle func(WaitingRequest)) err
 // [LoginAccount.ConnectAsService], so the request gains no right.
 type WaitingRequest struct{ msg *nats.Msg }
 
-// Pass sends the request to the stream account, which answers the client.
+// Pass sends the request to the stream account, which answers the client. It refuses a push consumer that no client
+// can hear.
 func (w WaitingRequest) Pass(conn *nats.Conn) error {
+	var request server.CreateConsumerRequest
+	_ = json.Unmarshal(w.msg.Data, &request) // JetStream refuses a malformed request
+	if to := request.Config.DeliverSubject; to != "" && !ReachesLoginAccount(to) {
+		return w.Refuse(conn, http.StatusBadRequest, fmt.Sprintf(
+			"an account cannot receive a push consumer on %.100q: choose a deliver subject or an inbox prefix below _INBOX, or use a pull consumer", to))
+	}
 	subject := toStreamPrefix + strings.TrimPrefix(w.msg.Subject, waitingPrefix)
 	return conn.PublishMsg(&nats.Msg{Subject: subject, Reply: w.msg.Reply, Header: w.msg.Header, Data: w.msg.Data})
 }

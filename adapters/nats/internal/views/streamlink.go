@@ -174,10 +174,15 @@ func (l *streamLink) forward(request embedded.WaitingRequest) {
 	}
 	select {
 	case <-l.released:
-		_ = request.Pass(l.conn)
-	case <-time.After(max(time.Until(deadline), time.Millisecond)):
-		_ = request.Refuse(l.conn, http.StatusServiceUnavailable, "the stream of this account is not filled yet: see 'grove nats status'")
+	case <-time.After(time.Until(deadline)):
 	case <-l.life.Done():
+		return
+	}
+	select {
+	case <-l.released:
+		_ = request.Pass(l.conn)
+	default:
+		_ = request.Refuse(l.conn, http.StatusServiceUnavailable, "the stream of this account is not filled yet: see 'grove nats status'")
 	}
 }
 
