@@ -192,7 +192,7 @@ func (f *Frontend) startEraser(ctx context.Context, host sdk.Host, b *broker) (s
 		return func() {}, nil
 	}
 	c := eraser.Config{
-		Host: host, JetStream: b.js, Stream: f.settings.Stream, Prefix: f.settings.Subject, Log: f.log,
+		Host: host, JetStream: f.publisher.Guard(b.js), Stream: f.settings.Stream, Prefix: f.settings.Subject, Log: f.log,
 		Idle: func() bool { return f.publisher.Stats().Idle },
 	}
 	stopValues := func() {}
@@ -202,7 +202,7 @@ func (f *Frontend) startEraser(ctx context.Context, host sdk.Host, b *broker) (s
 		}
 	}
 	stopSpaces := rights.StartPurges(ctx, rights.SharedStream{
-		Host: f.whole, JetStream: b.js, Name: c.Stream, Prefix: c.Prefix, Signer: b.signer, Idle: c.Idle, Log: f.log,
+		Host: f.whole, JetStream: f.publisher.Guard(b.js), Name: c.Stream, Prefix: c.Prefix, Signer: b.signer, Idle: c.Idle, Log: f.log,
 	})
 	return func() { stopSpaces(); stopValues() }, nil
 }

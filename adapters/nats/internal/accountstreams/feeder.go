@@ -188,8 +188,8 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, applied rights
 	c.Host, c.GainOf = streamHost{asReader, top, applied, new(atomic.Uint64), f}, rights.GainOf
 	c.WasCut = func() bool { return f.WasCut(f.account.Name) }
 	c.Login = &publisher.Login{
-		Erase: func(ctx context.Context, path string) error {
-			return eraser.Erase(ctx, t.Stream, f.Stream.Prefix, path, math.MaxInt64)
+		Erase: func(ctx context.Context, from jetstream.Stream, path string) error {
+			return eraser.Erase(ctx, from, f.Stream.Prefix, path, math.MaxInt64)
 		},
 		Follow: func(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
 			return f.openFeed(ctx, c.Host, want, paths, last, &passed)

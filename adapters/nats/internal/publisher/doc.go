@@ -47,6 +47,8 @@
 // power cut can leave the same picture. If the publisher cannot rule that out, it repeats the changes without outdated data
 // (doubt.go).
 //
+// Under the ack policy all, a purge can acknowledge earlier messages. So the consumer gets a gap first (purge.go).
+//
 // # Consumers that fall behind
 //
 // A full stream drops messages that a consumer has not read. The publisher finds such consumers (laggards.go), and adds a

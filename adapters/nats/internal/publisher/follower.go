@@ -36,6 +36,7 @@ type follower struct {
 	hasSkipped bool    // the last gap of this attempt had no snapshot
 
 	laggards  *laggards // nil without a stream
+	purges    purgeGuard
 	subjects  subjectMeter
 	share     *subjectShare   // nil without a limit for subjects
 	exemption exemption       // from that limit

@@ -246,7 +246,7 @@ func (f *follower) publishNode(ctx context.Context, path string, newMessage func
 // before their parents.
 func (f *follower) publishGone(ctx context.Context) error {
 	for _, path := range slices.Backward(slices.Sorted(maps.Keys(f.audience.nodes))) {
-		if err := f.erase(ctx, path); err != nil { // the gap may hide that its ACL has changed
+		if err := f.erase(ctx, path, true); err != nil { // the gap may hide that its ACL has changed
 			return err
 		}
 		msg := f.Format.GoneNode(f.position.Zxid, path)

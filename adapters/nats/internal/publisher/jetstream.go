@@ -74,7 +74,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 	for err == nil {
 		f := p.newFollower(c, jsapi.MessageLimit(t.Conn, t.Stream.CachedInfo().Config))
 		f.position, f.term, f.laggards = end.position, t.Term, &p.laggards
-		f.resumed, f.share, f.exemption = &p.resumed, share, exempt
+		f.resumed, f.share, f.exemption, f.purges.tell = &p.resumed, share, exempt, f.tellExposed
 		f.refreshLimit = func(ctx context.Context, previous int) int {
 			return jsapi.RefreshMessageLimit(ctx, t.Conn, t.Stream, previous)
 		}

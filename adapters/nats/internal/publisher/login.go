@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -19,7 +20,7 @@ type Login struct {
 
 	// Erase removes the values of a node from the stream, because the login may no longer read them. It is nil unless the
 	// login is an sdk.Stream.Reader.
-	Erase func(ctx context.Context, path string) error
+	Erase func(ctx context.Context, from jetstream.Stream, path string) error
 }
 
 func (l *Login) erases() bool { return l != nil && l.Erase != nil }
@@ -33,22 +34,25 @@ func (f *follower) follow(ctx context.Context, want sdk.Following) (sdk.Feed, er
 }
 
 // erase calls Login.Erase, if there is one. It comes before the message that has caused it, so that the next publisher
-// repeats it after a failure.
-func (f *follower) erase(ctx context.Context, path string) error {
+// repeats it after a failure. AfterGap says that a gap already follows the node's messages.
+func (f *follower) erase(ctx context.Context, path string, afterGap bool) error {
 	if !f.Login.erases() {
 		return nil
 	}
 	if err := f.awaitStored(ctx); err != nil {
 		return err
 	}
-	return f.Login.Erase(ctx, path)
+	if afterGap {
+		return f.Login.Erase(ctx, f.laggards.target.Stream, path)
+	}
+	return f.Login.Erase(ctx, guardedStream{f.laggards.target.Stream, &f.purges}, path)
 }
 
 // eraseClosed erases the nodes from which a transaction has shut the login out.
 func (f *follower) eraseClosed(ctx context.Context, txn *sdk.Transaction) error {
 	for i := 0; f.Login.erases() && i < len(txn.Changes); i++ {
 		if c := &txn.Changes[i]; c.Private {
-			if err := f.erase(ctx, c.Path); err != nil {
+			if err := f.erase(ctx, c.Path, false); err != nil {
 				return err
 			}
 		}
@@ -56,8 +60,9 @@ func (f *follower) eraseClosed(ctx context.Context, txn *sdk.Transaction) error 
 	return nil
 }
 
-// Anchor ends a stream with a marker, so that a purge of changes cannot take the publisher's position with it.
-func Anchor(ctx context.Context, t Target, format message.Format) error {
+// Anchor ends a stream with a marker, so that a purge of changes cannot take the publisher's position with it. It adds
+// the gaps that the purge of some filters needs. No publisher may run meanwhile.
+func Anchor(ctx context.Context, t Target, format message.Format, filters []string) error {
 	reader := tailReader{stream: t.Stream, signer: t.Signer, foundForeign: func(_, _ uint64) {}}
 	end, err := reader.findTail(ctx)
 	if err != nil {
@@ -70,11 +75,24 @@ func Anchor(ctx context.Context, t Target, format message.Format) error {
 	}
 	defer a.close()
 	format.MaxPayload = int(t.Conn.MaxPayload())
-	marker := format.Progress(end.position.Zxid)
-	if at := end.position; at.InSnapshot || !at.EndsTransaction() {
-		marker = format.Gap(0, at.Zxid, true)
+	at := end.position
+	if at.InSnapshot || !at.EndsTransaction() {
+		_, err = a.append([]*message.Message{format.Gap(0, at.Zxid, true)})
+		return err
 	}
-	_, err = a.append([]*message.Message{marker})
+	guard := purgeGuard{tell: func(ctx context.Context, consumers []*jetstream.ConsumerInfo) (err error) {
+		for _, c := range consumers {
+			if subject, ok := message.GapSubjectOf(format.Prefix, jsapi.Filters(c.Config)); ok && err == nil {
+				_, err = a.append([]*message.Message{format.GapFor([]string{c.Name}, subject, at.Zxid)})
+			}
+			(&laggards{target: Target{Conn: t.Conn, Stream: t.Stream}}).noteBehind(ctx, c.Name)
+		}
+		return err
+	}}
+	_, err = a.append([]*message.Message{format.Progress(at.Zxid)})
+	for i := 0; err == nil && i < len(filters); i++ {
+		err = guard.prepare(ctx, t.Stream, jetstream.StreamPurgeRequest{Subject: filters[i]})
+	}
 	return err
 }
 

@@ -35,6 +35,7 @@ type resumed struct {
 	unchecked map[string]*jetstream.ConsumerInfo // by name
 	seen      map[string]time.Time               // when each recent one was created
 	early     map[uint64]earlyStart              // by recent start; a reader can try one again when the stream has passed it
+	requests  []gapRequest                       // of the goroutines that purge (purge.go)
 	interrupt context.CancelFunc                 // ends the follower's wait for changes; may be nil
 }
 
@@ -191,7 +192,7 @@ func (r *resumed) remove(c *jetstream.ConsumerInfo) {
 func (r *resumed) untilDue(ctx context.Context) (context.Context, context.CancelFunc) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.unchecked) > 0 {
+	if len(r.unchecked)+len(r.requests) > 0 {
 		ctx, r.interrupt = context.WithTimeout(ctx, lookInterval)
 	} else {
 		ctx, r.interrupt = context.WithCancel(ctx)

@@ -26,7 +26,7 @@ type earlyStart struct {
 	zxid int64 // the end of the change log; no reader can have had a later change from this stream
 }
 
-// checkResumed checks the starts of the new consumers, between two transactions.
+// checkResumed checks the starts of the new consumers and answers the requests for gaps, between two transactions.
 func (f *follower) checkResumed(ctx context.Context) error {
 	if f.resumed == nil || !f.position.EndsTransaction() {
 		return nil
@@ -40,7 +40,7 @@ func (f *follower) checkResumed(ctx context.Context) error {
 		}
 		f.resumed.remove(c)
 	}
-	return nil
+	return f.answerGapRequests(ctx)
 }
 
 // awaitsRefill reports whether a start is beyond the end of a stream that may still get lost messages back.

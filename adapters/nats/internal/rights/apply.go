@@ -40,7 +40,7 @@ func Apply(ctx context.Context, s Stream, last *Record, now Record) (none jetstr
 	used := publisher.IsUsed(info) // an empty stream starts at the beginning of the change log
 	if used && d.purge {
 		p := purge{stream: s.Stream, prefix: s.Format.Prefix, record: now, forfeited: d.forfeited}
-		if err := p.run(ctx, func() error { return s.preparePurge(ctx) }); err != nil {
+		if err := p.run(ctx, func(filters []string) error { return s.preparePurge(ctx, filters) }); err != nil {
 			return none, err
 		}
 	}
@@ -63,7 +63,7 @@ func Apply(ctx context.Context, s Stream, last *Record, now Record) (none jetstr
 
 // preparePurge keeps the stream's position, and removes its coverage. If the publisher failed after the purge and the right
 // returned, that coverage would still include the purged nodes.
-func (s Stream) preparePurge(ctx context.Context) error {
+func (s Stream) preparePurge(ctx context.Context, filters []string) error {
 	_, err := jsapi.ChangeStream(ctx, s.JetStream.Conn(), s.Stream.CachedInfo().Config.Name, func(info *jetstream.StreamInfo) error {
 		delete(info.Config.Metadata, metadataCoverage)
 		return nil
@@ -71,5 +71,5 @@ func (s Stream) preparePurge(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("prepare the purge: %w", err)
 	}
-	return publisher.Anchor(ctx, s.Target, s.Format)
+	return publisher.Anchor(ctx, s.Target, s.Format, filters)
 }

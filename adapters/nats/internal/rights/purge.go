@@ -63,12 +63,12 @@ func (p purge) highestLost(path string) string {
 }
 
 // run purges the messages. It first calls anchor, if there are any.
-func (p purge) run(ctx context.Context, anchor func() error) error {
+func (p purge) run(ctx context.Context, anchor func(filters []string) error) error {
 	filters, err := p.filters(ctx)
 	if len(filters) == 0 {
 		return err
 	}
-	if err := anchor(); err != nil {
+	if err := anchor(filters); err != nil {
 		return err
 	}
 	return p.remove(ctx, filters)

@@ -1,0 +1,110 @@
+package nats_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	client "github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// fetchAll returns the subjects that a consumer delivers within some seconds. It acknowledges none.
+func fetchAll(t *testing.T, c jetstream.Consumer) (subjects []string) {
+	t.Helper()
+	batch, err := c.Fetch(1000, jetstream.FetchMaxWait(3*time.Second))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for msg := range batch.Messages() {
+		subjects = append(subjects, msg.Subject())
+	}
+	return subjects
+}
+
+// An archiver dies with a batch, and Grove then removes messages of that batch.
+func TestBulkReaderGetsOneGapWhenItsBatchLosesMessages(t *testing.T) {
+	closeBoth := func(o *teams) { o.allowOnly("/open/lost/a", "ben"); o.allowOnly("/open/lost/b", "ben") }
+	for name, c := range map[string]struct {
+		login string
+		lose  func(*teams)
+	}{
+		"a path of an account": {"ann", func(o *teams) { o.setStream("ann", "/open/kept") }},
+		"an account's nodes":   {"ann", closeBoth},
+		"public nodes":         {"", closeBoth},
+		"a new space":          {"", func(o *teams) { o.do(access.Request{Do: access.AddSpace, Name: "lost", Path: "/open/lost"}) }},
+		"the stream's size": {"ann", func(o *teams) {
+			for range 18 {
+				o.write("/open/filler", strings.Repeat("x", 16<<10))
+			}
+		}},
+	} {
+		natstest.Subtest(t, name, func(t *testing.T) {
+			o := openTeams(t, map[string]any{"max_bytes": 256 << 10})
+			o.setStream("ann", "/open")
+			conn := o.connect(c.login)
+			bulkReader := func(name, filter string) jetstream.Consumer {
+				consumer, err := jetStream(t, conn).CreateConsumer(untilHang(t), "GROVE", jetstream.ConsumerConfig{
+					Durable: name, AckPolicy: jetstream.AckAllPolicy, FilterSubjects: []string{filter, "grove.gap"},
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				return consumer
+			}
+			archiver, finished := bulkReader("archiver", "grove.created.open.*.*"), bulkReader("finished", "grove.created.open.*.*")
+			bulkReader("elsewhere", "grove.created.other")
+			for _, path := range []string{"/open/kept/order", "/open/lost/a", "/open/lost/b"} {
+				o.write(path, "1")
+			}
+			takes(t, finished, "created.open.kept.order=1", "created.open.lost.a=1", "created.open.lost.b=1")
+			if batch := fetchAll(t, archiver); len(batch) != 3 {
+				t.Fatalf("the first batch has %q", batch)
+			}
+			c.lose(o)
+			time.Sleep(10 * time.Second)
+			if got := fetchAll(t, archiver); !slices.Equal(got, []string{"grove.gap"}) {
+				t.Errorf("the archiver gets %q, want one gap", got)
+			}
+			o.reportsLosses(conn, "afterwards", "archiver")
+		})
+	}
+}
+
+func TestPushConsumerOfAnAccountDeliversOrIsRefused(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, map[string]any{"domain": "hub"})
+		o.write("/red/a", "1")
+		conn := o.connect(o.tokenFor("ann", "/red"))
+		inDomain, err := jetstream.NewWithDomain(conn, "hub")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, js := range []jetstream.JetStream{jetStream(t, conn), inDomain} {
+			for j, c := range []struct {
+				subject  string
+				delivers bool
+			}{{"deliver", false}, {"_INBOX.worker", true}, {"_INBOX_worker", false}, {"_GROVE_PUSH", true}} {
+				config := jetstream.ConsumerConfig{Durable: fmt.Sprint(i, "-", j), FilterSubject: "grove.*.red.a"}
+				config.DeliverSubject = c.subject + "." + config.Durable
+				sub := subscribe(t, conn, config.DeliverSubject)
+				_, err := js.CreatePushConsumer(untilHang(t), "GROVE", config)
+				if c.delivers && err == nil {
+					hears(t, c.subject, sub, "grove.created.red.a=1")
+				} else if c.delivers || !strings.Contains(fmt.Sprint(err), "below _INBOX") {
+					t.Errorf("%s: %v", c.subject, err)
+				}
+			}
+		}
+		older := client.NewMsg("$JS.API.CONSUMER.DURABLE.CREATE.GROVE.old")
+		older.Data = []byte(`{"stream_name":"GROVE","config":{"durable_name":"old","deliver_subject":"deliver"}}`)
+		if reply, err := conn.RequestMsg(older, patience); err != nil || !strings.Contains(string(reply.Data), "below _INBOX") {
+			t.Errorf("the request of an older library: %v %v", reply, err)
+		}
+	})
+}
