@@ -24,8 +24,9 @@ type Node struct {
 // methods may be called by many goroutines at once.
 //
 // Against Grove, a cache shows states that the nodes have had. Use Snapshot to read several nodes at one moment. If writers
-// overtake its reads eight times in a row, it may show single writes and ACLs out of order, unless [Config.StrictCaches] is
-// set. With ZooKeeper, with Grove up to 0.5.0, and below /grove and /zookeeper, it can also show half of a multi then.
+// overtake its reads eight times in a row, it may show single writes and ACLs out of order. With ZooKeeper, and below /grove
+// and /zookeeper, it can also show half of a multi then. A [Client.StrictCache] keeps its last state instead, except with
+// ZooKeeper before 3.9, whose events have no zxid.
 //
 // A cache has the nodes that the client may read, so it can have a node without its parent. With ZooKeeper, and with Grove
 // up to 0.6.0, it can lack readable nodes below a node that the client may not read.
@@ -35,6 +36,7 @@ type Node struct {
 type Cache struct {
 	client *Client
 	root   string
+	strict bool // see Client.StrictCache
 	stop   context.CancelFunc
 	done   chan struct{} // closed when the goroutine has ended
 	ready  chan struct{}
@@ -56,11 +58,16 @@ type Cache struct {
 
 // Cache begins to copy a node and all below it. The node need not be there yet. Cache.Ready tells when the copy is
 // complete.
-func (c *Client) Cache(root string) (*Cache, error) {
+func (c *Client) Cache(root string) (*Cache, error) { return c.newCache(root, false) }
+
+// StrictCache is like Cache with [Config.StrictCaches].
+func (c *Client) StrictCache(root string) (*Cache, error) { return c.newCache(root, true) }
+
+func (c *Client) newCache(root string, strict bool) (*Cache, error) {
 	if err := sdk.ValidatePath(root); err != nil {
 		return nil, err
 	}
-	return c.startCache(root, nil), nil
+	return c.startCache(root, strict, nil), nil
 }
 
 // Reopen begins a new cache of the same subtree with another client, usually after the session of k has expired. The new
@@ -68,16 +75,16 @@ func (c *Client) Cache(root string) (*Cache, error) {
 func (k *Cache) Reopen(c *Client) *Cache {
 	k.mu.RLock()
 	defer k.mu.RUnlock()
-	return c.startCache(k.root, maps.Clone(k.nodes))
+	return c.startCache(k.root, k.strict, maps.Clone(k.nodes))
 }
 
-func (c *Client) startCache(root string, inherited map[string]Node) *Cache {
+func (c *Client) startCache(root string, strict bool, inherited map[string]Node) *Cache {
 	ctx, stop := context.WithCancel(context.Background())
 	k := &Cache{
 		client: c, root: root, stop: stop, done: make(chan struct{}), ready: make(chan struct{}), inherited: inherited,
 		nodes: map[string]Node{}, names: map[string]map[string]bool{}, working: true, moved: make(chan struct{}),
 	}
-	k.state = &CacheState{cache: k}
+	k.state, k.strict = &CacheState{cache: k}, strict || c.dialer.config.StrictCaches
 	go k.run(ctx)
 	return k
 }

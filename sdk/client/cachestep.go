@@ -11,10 +11,10 @@ import (
 )
 
 // Writers can overtake the reads of a step again and again. Grove can then usually read all changed nodes at once. With
-// ZooKeeper, and below /grove and /zookeeper, the step asks for less after so many rounds.
+// ZooKeeper, and below /grove and /zookeeper, the step asks for less after so many rounds, unless the cache is strict.
 const (
 	exactRounds = 3 // afterwards it waits only for the rest of a multi
-	multiRounds = 8 // afterwards it waits for no write; with Grove, only for the rest of a multi, unless the cache is strict
+	multiRounds = 8 // afterwards it waits for no write; with Grove, only for the rest of a multi
 )
 
 // cacheStep reads what a cache will show next, all at once. Only the goroutine of the cache uses it.
@@ -96,8 +96,13 @@ func (s *cacheStep) settle(round int) bool {
 		r := s.read[e.Path]
 		return e.Zxid > 0 && e.Zxid <= r.upTo && (e.Kind != EventLost || r.isLeafSince(e.Zxid))
 	})
+	sizes := make(map[int64]int) // a strict step can last for hours, so it forgets the transactions that it has read
+	for _, e := range s.pending {
+		sizes[e.Zxid] = s.sizes[e.Zxid]
+	}
+	s.sizes = sizes
 	extended, stale := s.cache.client.memory.continuity.extended(), s.staleTrees()
-	strict := round <= multiRounds || s.cache.client.dialer.config.StrictCaches
+	strict := round <= multiRounds || s.cache.strict
 	return !slices.ContainsFunc(s.pending, func(e sdk.Event) bool {
 		switch {
 		case e.Zxid > s.horizon:
@@ -110,7 +115,7 @@ func (s *cacheStep) settle(round int) bool {
 			unread := e.Zxid > max(s.read[e.Path].upTo, s.read[e.Path].unlisted) || e.Kind == EventLost && stale[e.Path]
 			return unread && (strict || s.sizes[e.Zxid] > 1)
 		}
-		return s.sizes[e.Zxid] > 1 && round <= multiRounds
+		return s.cache.strict || s.sizes[e.Zxid] > 1 && round <= multiRounds
 	})
 }
 

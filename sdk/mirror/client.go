@@ -8,9 +8,9 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// Client returns a source that opens sessions of its own. The copy starts again with each new session. It has the limits of
-// a [client.Cache]: it skips the states between quick changes of a node. Without config.StrictCaches, with ZooKeeper, and
-// below /grove and /zookeeper, an update can mix states while writers outrun the client.
+// Client returns a source that opens sessions of its own. The copy starts again with each new session. It uses a
+// [client.Client.StrictCache], and skips the states between quick changes of a node. While writers outrun the client, no
+// update arrives, and [Update.AsOf] stands still.
 //
 // The source remembers its last copy of a root until the context ends, so a new session transfers only changed data.
 func Client(config client.Config) Source {
@@ -69,7 +69,7 @@ func (s *Sessions) openCache(c *client.Client, root string) (*client.Cache, erro
 	if last, ok := s.caches.Load(root); ok {
 		return last.(*client.Cache).Reopen(c), nil
 	}
-	return c.Cache(root)
+	return c.StrictCache(root)
 }
 
 // sendCache sends the nodes of a cache in the given update, and then its changes.

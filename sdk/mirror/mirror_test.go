@@ -390,3 +390,29 @@ func TestUpdateCanBeWrittenAsJSON(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Each new ACL of the root makes the client read the subtree again, so no read ends with a state that the nodes have had.
+func TestClientKeepsItsLastStateWhileWritersOutrunIt(t *testing.T) {
+	play(t, func(s *story) {
+		s.put("/app/a/b", "0")
+		s.keep(mirror.Client(s.server.Config("site")), "/app")
+		s.expect(1, "/app= /app/a= /app/a/b=0")
+		first := s.update(-1)
+		s.server.Intercept("site", func(sdk.OpKind) clienttest.Fault {
+			time.Sleep(55 * time.Millisecond)
+			return clienttest.NoFault
+		})
+		for number := range 1000 {
+			s.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/app", ACL: sdk.OpenACL(), Version: sdk.AnyVersion})
+			s.put("/app/a/b", fmt.Sprint(number))
+			time.Sleep(10 * time.Millisecond)
+		}
+		if last := s.update(-1); last.Zxid != first.Zxid || time.Since(last.AsOf()) < 9*time.Second {
+			s.Errorf("the copy has gone from zxid %d to %d, and is %v old", first.Zxid, last.Zxid, time.Since(last.AsOf()))
+		}
+		s.expect(1, "/app= /app/a= /app/a/b=999")
+		if age := time.Since(s.update(-1).AsOf()); age > 10*time.Second {
+			s.Errorf("after the writes, the age is %v", age)
+		}
+	})
+}
