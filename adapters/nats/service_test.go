@@ -1,6 +1,7 @@
 package nats_test
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -259,6 +260,43 @@ func TestAMultiTakesTheOperationsOfHTTPWithinItsGrant(t *testing.T) {
 			text, _ := json.Marshal(reply)
 			if code != test.code || !strings.Contains(string(text), test.want) {
 				t.Errorf("%.100s: code %q, %s", test.ops, code, text)
+			}
+		}
+	})
+}
+
+// syncedLate is a member that gets the writes of other members only when a request syncs.
+type syncedLate struct {
+	sdk.Host
+	catchUp chan func()
+}
+
+func (l syncedLate) WrappedHost() sdk.Host { return l.Host }
+
+func (l syncedLate) Sync(context.Context) error {
+	for len(l.catchUp) > 0 {
+		(<-l.catchUp)()
+	}
+	return nil
+}
+
+func TestRequestsReadTheWritesAtOtherMembers(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
+		w, member := openWriter(t, node), syncedLate{node, make(chan func(), 1)}
+		w.create("/app", "")
+		a := start(t, member, []string{"write:/grove/frontends/nats/**", "feed", "read:/app/**"},
+			map[string]any{"url": ns.ClientURL(), "service": "tree", "requests": true, "elect": false})
+		defer a.stop()
+		conn := connect(t, ns.ClientURL())
+		ask(t, conn, "tree.get", `{"path":"/app"}`)
+		for _, endpoint := range []string{"get", "list"} {
+			member.catchUp <- func() { w.create("/app/"+endpoint, "") }
+			if _, code := ask(t, conn, "tree."+endpoint, `{"path":"/app/`+endpoint+`","sync":false}`); code != "-101" {
+				t.Errorf("a local %s has the code %q", endpoint, code)
+			}
+			if reply, code := ask(t, conn, "tree."+endpoint, `{"path":"/app/`+endpoint+`"}`); code != "" {
+				t.Errorf("%s misses an acknowledged write: %v", endpoint, reply)
 			}
 		}
 	})

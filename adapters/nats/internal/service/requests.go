@@ -30,6 +30,7 @@ type request struct {
 	jsonop.Content        // for set
 	Version        *int32 `json:"version"` // for set: the version that the node must have
 	Create         bool   `json:"create"`  // for set: create the node if it is missing
+	Sync           *bool  `json:"sync"`    // for get and list: false accepts a stale answer
 
 	data []byte // of Content
 }
@@ -113,6 +114,11 @@ func (h *handler) serve(body []byte, kind sdk.OpKind) (a response, result sdk.Re
 	}
 	if kind != sdk.OpSetData && h.visibility == message.ShowNone {
 		return a, result, &failure{sdk.CodeAuthRequired, hiddenData}
+	}
+	if kind != sdk.OpSetData && (q.Sync == nil || *q.Sync) {
+		if err := sdk.Complete(h.host).Sync(h.ctx); err != nil {
+			return a, result, h.failureOf(err)
+		}
 	}
 	op := sdk.Op{Kind: kind, Path: q.Path, Data: q.data, Version: sdk.AnyVersion}
 	if q.Version != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // As returns a host whose sessions, feeds and snapshots have the identities that login returns when they are opened. It has
-// no other capability, because those ignore the login.
+// no other capability but Sync, because those ignore the login.
 func As(host sdk.Host, login func(context.Context) ([]sdk.Identity, error)) sdk.Host {
 	return inside{host, login}
 }
@@ -16,6 +16,9 @@ type inside struct {
 	sdk.Host
 	login func(context.Context) ([]sdk.Identity, error)
 }
+
+// Sync implements sdk.Syncer. It shows nothing, so it needs no login.
+func (h inside) Sync(ctx context.Context) error { return sdk.Complete(h.Host).Sync(ctx) }
 
 // Open implements sdk.Host.
 func (h inside) Open(ctx context.Context, login sdk.Login) (_ sdk.Session, err error) {

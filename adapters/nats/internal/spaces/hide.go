@@ -8,10 +8,13 @@ import (
 )
 
 // Hide returns a host whose feeds and snapshots leave out the nodes of spaces. Its sessions are those of host. It has no
-// other capability, because that could show those nodes.
+// other capability but Sync, because another could show those nodes.
 func Hide(host sdk.Host) sdk.Host { return outside{host} }
 
 type outside struct{ sdk.Host }
+
+// Sync implements sdk.Syncer.
+func (o outside) Sync(ctx context.Context) error { return sdk.Complete(o.Host).Sync(ctx) }
 
 func inSpace(c sdk.Change) bool { return c.InSpace }
 

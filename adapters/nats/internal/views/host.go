@@ -27,6 +27,9 @@ type loginHost struct {
 	ofState  period // also ends when a space is added or removed
 }
 
+// Sync implements sdk.Syncer. It shows nothing, so it needs no login.
+func (h *loginHost) Sync(ctx context.Context) error { return sdk.Complete(h.Host).Sync(ctx) }
+
 // period is a context that begins again after each end. It needs the lock of its owner.
 type period struct {
 	ctx    context.Context // nil until current is called
