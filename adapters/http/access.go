@@ -157,8 +157,8 @@ func (h users) routes() []route {
 		{"POST /v1/users", "", plain, withBody(h.addUser)},
 		{"PATCH /v1/users", "name", plain, withBody(h.changeUser)},
 		{"DELETE /v1/users", "name", plain, removing(access.RemoveAccount)},
-		{"GET /v1/can", "user operation path sync", plain, h.can},
-		{"GET /v1/permissions", "path sync", plain, onPath(getPermissions)},
+		{"GET /v1/can", "user operation path", plain, h.can},
+		{"GET /v1/permissions", "path", plain, onPath(getPermissions)},
 	}
 }
 
@@ -260,9 +260,6 @@ func (h users) can(c *call) (any, error) {
 	}
 	operation, err := c.query.required("operation")
 	if err != nil {
-		return nil, err
-	}
-	if err := c.syncOnce(); err != nil {
 		return nil, err
 	}
 	reply, err := askAccess(c, access.Request{Do: access.Can, Name: user, Operation: operation, Path: c.query.Get("path")})

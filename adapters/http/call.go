@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -76,14 +75,9 @@ func (c *call) as(f func(*caller) error) error {
 	return ended
 }
 
-// do carries out one operation about a path. With the parameter sync, a read sees all writes that are committed by then.
+// do carries out one operation about a path.
 func (c *call) do(op sdk.Op) (m sdk.Message, err error) {
 	err = c.as(func(s *caller) error {
-		if c.query.Get("sync") == "true" {
-			if err := c.sync(s); err != nil {
-				return err
-			}
-		}
 		if m, err = s.doFor(c.ctx, c.account, &op); err != nil {
 			return err
 		}
@@ -97,34 +91,6 @@ func (c *call) do(op sdk.Op) (m sdk.Message, err error) {
 		err = c.account.work(c.ctx, replyFactor*resultSize(&m.Result))
 	}
 	return m, err
-}
-
-// syncOnce obeys the parameter sync for a request of many operations.
-func (c *call) syncOnce() error {
-	wanted := c.query.Get("sync") == "true"
-	if c.query.Del("sync"); !wanted {
-		return nil
-	}
-	return c.as(c.sync)
-}
-
-// readIndexTime is how long a request waits for the host's read index.
-const readIndexTime = 500 * time.Millisecond
-
-// sync brings this member up to date. If the host cannot do that soon, a sync in the session does it, or tells the reason.
-func (c *call) sync(s *caller) error {
-	if !s.session.Info().ReadOnly {
-		ctx, cancel := context.WithTimeout(c.ctx, readIndexTime)
-		defer cancel()
-		if err := sdk.Complete(c.callers.host).Sync(ctx); err == nil {
-			return nil
-		}
-	}
-	m, err := s.do(c.ctx, &sdk.Op{Kind: sdk.OpSync, Path: "/"})
-	if err != nil {
-		return err
-	}
-	return answered(m.Code, "/")
 }
 
 // refused returns why an operation failed, if a validator has refused it, or the server: for a missing right, a quota, its

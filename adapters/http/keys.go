@@ -28,7 +28,7 @@ type keys struct {
 }
 
 func (k keys) routes() []route {
-	return []route{{"GET /v1/keys", "prefix after limit sync", plain, k.list}}
+	return []route{{"GET /v1/keys", "prefix after limit", plain, k.list}}
 }
 
 // key is a key in an answer. Its name and its value are written by escapeBytes.
@@ -65,9 +65,6 @@ func (k keys) list(c *call) (any, error) {
 	}
 	if k.root == "" {
 		return nil, &failure{http.StatusNotImplemented, "Unimplemented", "this server does not list the keys of etcd's clients"}
-	}
-	if err := c.syncOnce(); err != nil {
-		return nil, err
 	}
 	reach, err := newKeyReach(c, k.root, k.root.Parent(prefix))
 	if err != nil {

@@ -53,9 +53,6 @@ func useLease(c *call, kind sdk.OpKind) (sdk.Message, error) {
 	if err != nil {
 		return sdk.Message{}, err
 	}
-	if kind == sdk.OpGetLease { // a member that is behind must not show a lease that has ended
-		c.query.Set("sync", "true")
-	}
 	return c.do(sdk.Op{Kind: kind, Lease: id})
 }
 
@@ -152,10 +149,6 @@ func (l locks) getLeases(c *call) (any, error) {
 func leasesAfter(c *call) (ids []int64, err error) {
 	after, err := c.query.number("after", math.MinInt64, math.MinInt64, math.MaxInt64)
 	if err != nil {
-		return nil, err
-	}
-	c.query.Set("sync", "true") // a member that is behind must not show a lease that has ended
-	if err := c.syncOnce(); err != nil {
 		return nil, err
 	}
 	all, err := c.do(sdk.Op{Kind: sdk.OpGetChildren, Path: sdk.LeasesRoot})

@@ -41,7 +41,7 @@ func (l locks) routes() []route {
 		{"DELETE /v1/election", "path lease token", releasing, onPath(l.release)},
 		{"GET /v1/election", "path sync", plain, onPath(l.getHolder)},
 		{"GET /v1/election/observe", "path sync", streaming, onPath(l.observe)},
-		{"GET /v1/locks", "sync", plain, l.getLocks},
+		{"GET /v1/locks", "", plain, l.getLocks},
 	}
 }
 
@@ -255,7 +255,7 @@ func stateOf(path string, h lock.Holder) lockState {
 	return lockState{Path: path, Holder: &holder{h.Node, h.Token, leaseID(h.Lease), show(h.Data, false)}}
 }
 
-// getHolder includes every acknowledged write, also without the parameter sync.
+// getHolder includes every acknowledged write, also with sync=false.
 func (l locks) getHolder(c *call, path string) (any, error) {
 	var h lock.Holder
 	err := onLock(c, lock.Contender{Path: path}, func(s lock.Session) (err error) {
@@ -338,9 +338,6 @@ type lockList struct {
 
 // getLocks answers with the nodes below which sessions or leases have numbered nodes.
 func (l locks) getLocks(c *call) (any, error) {
-	if err := c.syncOnce(); err != nil {
-		return nil, err
-	}
 	owned, complete, err := leasedNodes(c)
 	if err != nil {
 		return nil, err

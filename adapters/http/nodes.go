@@ -17,17 +17,17 @@ type nodes struct{}
 
 func (n nodes) routes() []route {
 	return []route{
-		{"GET /v1/node", "path encoding sync", plain, onPath(n.getNode)},
+		{"GET /v1/node", "path encoding", plain, onPath(n.getNode)},
 		{"POST /v1/node", "", plain, withBody(n.createNode)},
 		{"PUT /v1/node", "", plain, withBody(n.setNode)},
 		{"DELETE /v1/node", "path version recursive", plain, onPath(n.deleteNode)},
-		{"GET /v1/data", "path sync", plain, onPath(n.getData)},
+		{"GET /v1/data", "path", plain, onPath(n.getData)},
 		{"PUT /v1/data", "path version lease create", plain, onPath(n.putData)},
-		{"GET /v1/children", "path after limit stat data sync", plain, onPath(n.getChildren)},
-		{"GET /v1/acl", "path sync", plain, onPath(n.getACL)},
+		{"GET /v1/children", "path after limit stat data", plain, onPath(n.getChildren)},
+		{"GET /v1/acl", "path", plain, onPath(n.getACL)},
 		{"PUT /v1/acl", "", plain, withBody(n.setACL)},
 		{"POST /v1/multi", "", plain, withBody(n.multi)},
-		{"GET /v1/search", "path name data after limit leases sync", plain, onPath(n.search)},
+		{"GET /v1/search", "path name data after limit leases", plain, onPath(n.search)},
 	}
 }
 

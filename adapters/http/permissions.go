@@ -29,9 +29,6 @@ type nodePermissions struct {
 
 // getPermissions answers with what users can do with a node. The host decides each permission, as it does for /v1/can.
 func getPermissions(c *call, path string) (any, error) {
-	if err := c.syncOnce(); err != nil {
-		return nil, err
-	}
 	node, err := c.do(sdk.Op{Kind: sdk.OpGetACL, Path: path})
 	if err != nil {
 		return nil, err

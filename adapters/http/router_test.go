@@ -53,7 +53,7 @@ func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := newRouter(new(Config{Subtrees: endless{}}.withDefaults()), slog.Default(), nil, t.Context(), new(sdk.OutageSignal))
 		export := func(user, path string) *httptest.ResponseRecorder {
-			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://localhost/v1/export?path="+path, nil)
+			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://localhost/v1/export?sync=false&path="+path, nil)
 			r.SetBasicAuth(user, "x")
 			server.ServeHTTP(w, r)
 			return w

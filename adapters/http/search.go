@@ -54,9 +54,6 @@ func (n nodes) search(c *call, root string) (any, error) {
 	if after != "" && (sdk.ValidatePath(after) != nil || root != "/" && after != root && !strings.HasPrefix(after, root+"/")) {
 		return nil, bad("after: %q is not a path from %s down", after, root)
 	}
-	if err := c.syncOnce(); err != nil {
-		return nil, err
-	}
 	grants, err := grantsOf(c)
 	if err != nil {
 		return nil, err

@@ -24,6 +24,7 @@ type ExportOptions struct {
 	Path       string
 	JSON       bool // otherwise YAML
 	WithoutACL bool
+	NodeByNode bool // otherwise the file shows one instant
 }
 
 // Exported is the answer to an export.
@@ -70,7 +71,7 @@ type subtrees struct{ work Subtrees }
 
 func (s subtrees) routes() []route {
 	return []route{
-		{"GET /v1/export", "path format without_acl sync", working, onPath(s.exportTree)},
+		{"GET /v1/export", "path format without_acl node_by_node", working, onPath(s.exportTree)},
 		{"POST /v1/import", "", working, s.importTree},
 		{"POST /v1/copy", "", working, withBody(s.copyTree)},
 	}
@@ -81,15 +82,16 @@ func (s subtrees) exportTree(c *call, path string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	nodeByNode, err := c.query.flag("node_by_node")
+	if err != nil {
+		return nil, err
+	}
 	format := cmp.Or(c.query.Get("format"), "yaml")
 	if format != "yaml" && format != "json" {
 		return nil, bad("format: %q is neither yaml nor json", format)
 	}
-	if err := c.syncOnce(); err != nil {
-		return nil, err
-	}
 	return s.subtreeTask(c, true, func(ctx context.Context, caller Caller) (any, error) {
-		return s.work.Export(ctx, caller, ExportOptions{Path: path, JSON: format == "json", WithoutACL: withoutACL})
+		return s.work.Export(ctx, caller, ExportOptions{Path: path, JSON: format == "json", WithoutACL: withoutACL, NodeByNode: nodeByNode})
 	})
 }
 

@@ -66,7 +66,7 @@ func TestTasks(t *testing.T) {
 		ann := a.as("ann", "x")
 		ann.ask("POST", "/v1/node", `{"path":"/private",`+ownACL+`}`, nil)
 		for _, test := range [][4]string{
-			{"GET", "/v1/export?path=/a&format=json&without_acl=true&sync=true", "", "export {/a true true}"},
+			{"GET", "/v1/export?path=/a&format=json&without_acl=true&node_by_node=true", "", "export {/a true true true}"},
 			{"POST", "/v1/import", `{"data":"[]","dry_run":true}`, "import [] false true"},
 			{"POST", "/v1/copy", `{"from":"/a","to":"/b","overwrite":true,"fingerprint":"f"}`, "copy /a /b true false f"},
 			{"POST", "/v1/validators/try", `{"paths":["/a"],"cel":"true"}`, "try [/a] true"},

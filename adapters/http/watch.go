@@ -33,7 +33,7 @@ type watches struct {
 func (h watches) routes() []route {
 	return []route{
 		{"GET /v1/watch", "pattern since data", streaming, h.watch},
-		{"GET /v1/snapshot", "path sync", snapshotted, onPath(h.getSnapshot)},
+		{"GET /v1/snapshot", "path", snapshotted, onPath(h.getSnapshot)},
 	}
 }
 
@@ -89,6 +89,9 @@ func (h watches) watch(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.as(c.sync); err != nil { // since may come from another member
+		return nil, err
+	}
 	newest, proved, err := h.newest(c)
 	if err != nil {
 		return nil, err
@@ -118,11 +121,8 @@ func (h watches) watch(c *call) (any, error) {
 	return nil, nil
 }
 
-// newest returns the zxid of the last transaction, after all that are committed by now, and the identities of the caller.
+// newest returns the zxid of the last transaction, and the identities of the caller.
 func (h watches) newest(c *call) (zxid int64, proved []sdk.Identity, err error) {
-	if err := c.as(c.sync); err != nil {
-		return 0, nil, err
-	}
 	if proved, err = c.proved(); err != nil {
 		return 0, nil, err
 	}

@@ -66,6 +66,8 @@ func importable(path, name string) bool {
 // addedNames has the reason for each name that a package for Grove's own use has exported since release 0.9.0. A key has the
 // form "core/tree.Tree.Get". The reason says why the name cannot be unexported or in an internal package.
 var addedNames = map[string]string{
+	"adapters/http.ExportOptions.NodeByNode": "the program implements the export",
+
 	"core/replica.SecondCluster":                    "a value of Trouble, like the released values",
 	"core/replica/membership.Node.HasSecondCluster": "the watchdog of core/replica reports that trouble",
 	"core/replica/membership.SecondClusterText":     "that trouble and a refused start have the same text",

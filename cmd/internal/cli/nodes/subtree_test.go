@@ -73,7 +73,7 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 			return 0, plan.Write(ctx)
 		})
 		command("export", children+1, func(ctx context.Context) (int, error) {
-			all, err := exportTree(ctx, k, "/big", false, io.Discard)
+			all, err := exportTree(ctx, k, "/big", subtree.ExportOptions{}, io.Discard)
 			if err != nil {
 				return 0, err
 			}

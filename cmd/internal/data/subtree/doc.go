@@ -6,7 +6,7 @@
 // server judge them without applying them. Both use ordinary writes, so permissions, validators and quotas apply. The
 // cluster may also be ZooKeeper, or Grove below feature level 3.
 //
-// [Cluster.ReadAtOnce] reads a subtree at one instant, for 'grove cp', 'grove diff' and the copy of the HTTP API.
+// [Cluster.ReadAtOnce] reads a subtree at one instant, for export, cp and diff, also in the HTTP API.
 //
 // [ListTree] and [DeleteTree] walk a subtree. They keep many requests in flight with [Parallel].
 // [DeleteAtOnce] deletes a subtree in one transaction.

@@ -16,6 +16,7 @@ import (
 // Export holds a subtree in the format of 'grove export'.
 type Export struct {
 	Ephemerals []string // nodes that are left out, because they belong to sessions or leases
+	NoInstant  bool     // the server cannot read several nodes at one instant
 
 	root  string
 	nodes []exportedNode
@@ -29,13 +30,33 @@ func (e HiddenACLError) Error() string {
 	return "the server hides a part of the ACL of " + string(e) + ", because you may not change it"
 }
 
-// Export reads a subtree, as [Cluster.Read] does.
-func (c *Cluster) Export(ctx context.Context, root string, withoutACL bool) (*Export, error) {
-	s, err := c.Read(ctx, root, Extent{})
-	if err != nil {
+// DoubtError says why an export would not show the whole subtree at one instant.
+type DoubtError struct{ error }
+
+// ExportOptions say how [Cluster.Export] reads.
+type ExportOptions struct {
+	WithoutACL bool
+	NodeByNode bool // accept part of a transaction, and a subtree without its hidden nodes
+}
+
+// Export reads a subtree at one instant, or node by node from a server that has no multiRead.
+func (c *Cluster) Export(ctx context.Context, root string, options ExportOptions) (*Export, error) {
+	read := c.ReadAtOnce
+	if options.NodeByNode {
+		read = c.Read
+	}
+	s, err := read(ctx, root, Extent{})
+	if err != nil && !errors.Is(err, errNoMultiRead) {
 		return nil, err
 	}
-	return c.ExportOf(ctx, s, withoutACL)
+	if s.Doubt != nil && !options.NodeByNode {
+		return nil, DoubtError{s.Doubt}
+	}
+	export, failed := c.ExportOf(ctx, s, options.WithoutACL)
+	if failed == nil {
+		export.NoInstant = err != nil
+	}
+	return export, failed
 }
 
 // ExportOf converts a snapshot, and takes its nodes away.

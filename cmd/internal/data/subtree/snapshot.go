@@ -10,12 +10,18 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/wire/watchext"
 )
 
 // maxReads limits how often a subtree is read again because other clients have changed it.
 const maxReads = 8
 
+// maxChangedBytes limits the request for the nodes that keep changing, together with its reply. A server accepts 1 MiB.
+const maxChangedBytes = 2*batchBytes - 1024
+
 var errKeepsChanging = errors.New("other clients keep changing the subtree, so it cannot be read at one instant")
+
+var errNoMultiRead = fmt.Errorf("this server cannot read several nodes at one instant: %w", sdk.CodeUnimplemented)
 
 // Progress counts the nodes with which long work has done something. It may be nil, and is called concurrently.
 type Progress func(verb string, nodes int)
@@ -100,9 +106,10 @@ func (c *Cluster) Read(ctx context.Context, root string, extent Extent) (s *Snap
 
 // ReadAtOnce reads a subtree as it is at one instant. If it cannot, the snapshot has a Doubt.
 func (c *Cluster) ReadAtOnce(ctx context.Context, root string, extent Extent) (s *Snapshot, err error) {
+	changed := make(map[string]bool)
 	for range maxReads {
 		if s, err = c.Read(ctx, root, extent); err == nil && s.Doubt == nil {
-			err = c.confirm(ctx, s, extent.OnlyRoot)
+			err = c.confirm(ctx, s, extent.OnlyRoot, changed)
 		}
 		if err != nil || !errors.Is(s.Doubt, errKeepsChanging) {
 			break
@@ -111,12 +118,22 @@ func (c *Cluster) ReadAtOnce(ctx context.Context, root string, extent Extent) (s
 	return s, err
 }
 
-// confirm reads the nodes again, and sets Doubt unless they are those of one instant. If one request can read all nodes, the
-// snapshot takes their data from that request. Otherwise no node may have changed. Ephemeral nodes may come and go.
-func (c *Cluster) confirm(ctx context.Context, s *Snapshot, onlyRoot bool) error {
+// confirm reads the nodes again, and sets Doubt unless they are those of one instant. Its first request is that instant, and
+// supplies the data of as many nodes as fit. The other nodes must be unchanged. Those that are not get into changed, and the
+// next attempt begins with them. Ephemeral nodes may come and go.
+func (c *Cluster) confirm(ctx context.Context, s *Snapshot, onlyRoot bool, changed map[string]bool) error {
 	children, busy := make(map[string]int32), make(map[string]bool)
 	batches, size := [][]int{nil}, 0
-	for i, n := range s.Nodes {
+	var first, others []int
+	for i, path := range s.Paths {
+		if changed[path] {
+			first = append(first, i)
+		} else {
+			others = append(others, i)
+		}
+	}
+	for position, i := range append(first, others...) {
+		n := s.Nodes[i]
 		if n == nil {
 			continue
 		}
@@ -125,39 +142,50 @@ func (c *Cluster) confirm(ctx context.Context, s *Snapshot, onlyRoot bool) error
 			continue
 		}
 		size += opBytes + len(s.Paths[i]) + len(n.Data)
-		if size > batchBytes && i > 0 {
+		if size > batchBytes && len(batches[0]) > 0 && (position >= len(first) || size > maxChangedBytes) {
 			batches, size = append(batches, nil), opBytes+len(s.Paths[i])+len(n.Data)
 		}
 		batches[len(batches)-1] = append(batches[len(batches)-1], i)
 		children[parentOf(s.Paths[i])]++
 	}
-	for _, batch := range batches {
+	for number, batch := range batches {
 		ops := make([]sdk.Op, len(batch))
 		for k, i := range batch {
 			ops[k] = sdk.Op{Kind: sdk.OpGetData, Path: s.Paths[i]}
 		}
 		result, err := c.optional(ctx, sdk.Op{Kind: sdk.OpMultiRead, Ops: ops})
-		if err != nil {
+		if errors.Is(err, sdk.CodeUnimplemented) {
+			return errNoMultiRead
+		} else if err != nil {
 			return err
 		}
 		c.Progress.Add("checked", len(batch))
 		for k, now := range result.Multi {
 			path, n := ops[k].Path, s.Nodes[batch[k]]
 			same := now.Code == sdk.OK && now.Stat.Czxid == n.Stat.Czxid && now.Stat.Aversion == n.Stat.Aversion &&
-				(len(batches) == 1 || now.Stat.Mzxid == n.Stat.Mzxid)
-			if same && !onlyRoot && (now.Stat.NumChildren != children[path] || len(batches) > 1 && now.Stat.Pzxid != n.Stat.Pzxid) {
+				(number == 0 || now.Stat.Mzxid == n.Stat.Mzxid)
+			if same && !onlyRoot && (now.Stat.NumChildren != children[path] || number > 0 && now.Stat.Pzxid != n.Stat.Pzxid) {
 				if same = busy[path]; same {
 					same, err = c.hasNoNewChild(ctx, s, path)
 				}
 			}
-			if err != nil || !same {
-				s.Doubt = fmt.Errorf("%w, as at %s", errKeepsChanging, path)
+			if err != nil {
 				return err
+			} else if !same {
+				s.Doubt, changed[path] = fmt.Errorf("%w, as at %s", errKeepsChanging, path), true
+				continue
 			}
 			n.Data, n.Stat = now.Data, now.Stat
 		}
 	}
-	return nil
+	if s.Root != "/" || onlyRoot { // a snapshot of / lacks that node, so nothing above has counted its children
+		return nil
+	}
+	same, err := c.hasNoNewChild(ctx, s, "/")
+	if !same {
+		s.Doubt = fmt.Errorf("%w, as at /", errKeepsChanging)
+	}
+	return err
 }
 
 // hasNoNewChild reports whether all children of a node are in the snapshot, or ephemeral.
@@ -170,6 +198,7 @@ func (c *Cluster) hasNoNewChild(ctx context.Context, s *Snapshot, parent string)
 	if err != nil {
 		return false, err
 	}
+	names = slices.DeleteFunc(names, func(name string) bool { return parent == "/" && watchext.IsSystem("/"+name) })
 	isNew, err := Parallel(ctx, names, func(ctx context.Context, name string) (bool, error) {
 		i, listed := slices.BinarySearchFunc(s.Paths, sdk.JoinPath(parent, name), ComparePaths)
 		if listed && s.Nodes[i] != nil && !s.Nodes[i].IsTransient() {

@@ -40,6 +40,9 @@ func explain(err error) error {
 	if _, hidden := errors.AsType[subtree.HiddenACLError](err); hidden {
 		return codedError{err, sdk.CodeNoAuth}
 	}
+	if _, doubt := errors.AsType[subtree.DoubtError](err); doubt {
+		return codedError{fmt.Errorf("%w; node_by_node=true, or 'grove export --node-by-node', accepts that", err), sdk.CodeBadVersion}
+	}
 	if errors.Is(err, errLimit) || errors.Is(err, subtree.ErrTooLarge) {
 		return errTooLarge
 	}
@@ -88,7 +91,7 @@ func (Subtrees) Export(ctx context.Context, c http.Caller, options http.ExportOp
 	if err != nil {
 		return nil, err
 	}
-	export, err := cluster.Export(ctx, options.Path, options.WithoutACL)
+	export, err := cluster.Export(ctx, options.Path, subtree.ExportOptions{WithoutACL: options.WithoutACL, NodeByNode: options.NodeByNode})
 	if err != nil {
 		return nil, explain(err)
 	}
