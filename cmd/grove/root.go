@@ -29,8 +29,13 @@ func newRoot(env *cli.Env) *cobra.Command {
 		Use:   "grove",
 		Short: "A coordination server that speaks ZooKeeper's protocol, and its command line",
 		Long: "Grove is a coordination server that speaks ZooKeeper's protocol.\n\n" +
-			"'grove serve' runs a server, and most other commands work with one. 'grove manual' lists the pages of the manual,\n" +
-			"and 'grove --version' prints the version.",
+			"Start here:\n" +
+			"  grove serve              run a server on this machine; then, in another terminal:\n" +
+			"  grove put /hello world   write a node\n" +
+			"  grove get /hello         read it\n" +
+			"  grove manual tutorial    start a secured cluster, and try locks, validators and subscribers\n" +
+			"  grove login --help       use a cluster that already runs\n\n" +
+			"'grove manual' lists the pages of the manual, and 'grove --version' prints the version.",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
@@ -62,6 +67,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	configGroup, _, _ := root.Find([]string{"config"}) // one of data.Commands
 	configGroup.AddCommand(configCheckCommand(env.Out))
 	shortenHelp(root)
+	acceptBothShorthands(root)
 	root.SetHelpCommandGroupID("help")
 	root.SetCompletionCommandGroupID("help")
 	root.SetFlagErrorFunc(nodes.ExplainFlagError)
@@ -75,6 +81,20 @@ func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command)
 	for _, cmd := range commands {
 		cmd.GroupID = id
 		root.AddCommand(cmd)
+	}
+}
+
+// acceptBothShorthands makes both -r and -R mean --recursive, in a command and all commands below it.
+func acceptBothShorthands(cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		acceptBothShorthands(sub)
+	}
+	flags := cmd.Flags()
+	for _, letter := range []string{"r", "R"} {
+		if flags.Lookup("recursive") != nil && flags.ShorthandLookup(letter) == nil {
+			flags.BoolFuncP(letter, letter, "", func(value string) error { return flags.Set("recursive", value) })
+			flags.Lookup(letter).Hidden = true
+		}
 	}
 }
 

@@ -39,24 +39,25 @@ var ignoredFlags = []struct {
 	commands, flags []string
 	unless          string // a flag of the command that shows that the user knows
 	advice          string
+	refuse          bool // the command would read the wrong data, or connect without the TLS or login that the user wants
 }{
-	{[]string{"diff", "config import"}, []string{"json"}, "", "it prints only text"},
-	{[]string{"validator test", "validator bench"}, []string{"json"}, "folder", "it prints only text"},
+	{[]string{"diff", "config import"}, []string{"json"}, "", "it prints only text", false},
+	{[]string{"validator test", "validator bench"}, []string{"json"}, "folder", "it prints only text", false},
 	{
 		[]string{"validator test", "validator bench", "validator new"},
 		[]string{"server", "admin", "user", "token", "auth", "sasl", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name", "timeout"}, "",
-		"it connects to no server",
+		"it connects to no server", false,
 	},
-	{[]string{"bench"}, []string{"sasl"}, "", "log in with --user, --token or --auth"},
-	{[]string{"trace"}, []string{"user", "token", "auth", "sasl"}, "", "each client logs in by itself"},
-	{[]string{"snapshot save", "log dump"}, []string{"server"}, "data", "it reads the folder of --data"},
+	{[]string{"bench"}, []string{"sasl"}, "", "log in with --user, --token or --auth", false},
+	{[]string{"trace"}, []string{"user", "token", "auth", "sasl"}, "", "each client logs in by itself", false},
+	{[]string{"snapshot save", "log dump"}, []string{"server"}, "data", "it reads a data directory, which --data names", true},
 	{
 		[]string{"etcd copy"}, []string{"user", "token", "auth", "sasl", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name"}, "",
-		"use https:// and the flags that begin with --from and --to",
+		"use https:// and the flags that begin with --from and --to", true,
 	},
 }
 
-// checkSharedFlags refuses a --retry that a command cannot obey, and warns of other flags without an effect. It looks only
+// checkSharedFlags refuses a flag that a command cannot obey, or warns if it is harmless to ignore the flag. It looks only
 // at the command line: the environment and the profile are meant for all commands.
 func checkSharedFlags(env *cli.Env, cmd *cobra.Command) error {
 	name := strings.TrimPrefix(cmd.CommandPath(), "grove ")
@@ -74,6 +75,9 @@ func checkSharedFlags(env *cli.Env, cmd *cobra.Command) error {
 	for _, ignored := range ignoredFlags {
 		i := slices.IndexFunc(ignored.flags, typed)
 		if i >= 0 && slices.Contains(ignored.commands, name) && !cmd.Flags().Changed(ignored.unless) {
+			if ignored.refuse {
+				return fmt.Errorf("%s does not take --%s: %s", name, ignored.flags[i], ignored.advice)
+			}
 			fmt.Fprintf(env.Out.Stderr, "warning: %s ignores --%s: %s\n", name, ignored.flags[i], ignored.advice)
 		}
 	}

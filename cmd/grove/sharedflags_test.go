@@ -178,6 +178,9 @@ func meetObstacle(t *testing.T, name, line string, serve func(net.Conn, *tls.Con
 		})
 	}
 	flags := fmt.Sprintf("%s --retry --timeout %v --server ADDRESS --tls-ca ca.pem", name, timeout)
+	if name == "etcd copy" { // it has its own flags for TLS
+		flags = strings.TrimSuffix(flags, " --tls-ca ca.pem")
+	}
 	lines := []string{strings.Replace(line, name, flags, 1)}
 	if isSimulated(t) && name != "backup follow" {
 		lines = append(lines, strings.Replace(line, name, flags+" --admin https://ADDRESS", 1))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -133,10 +134,11 @@ func (w Walk) page(s step) (steps []step, _ error) {
 }
 
 // Match reports whether the path and the data of a node contain two texts, which are in lower case, in any case of letters.
+// The name may also be a pattern for the end of the path.
 // It returns the data around the match, in its own case if that keeps its length.
 func Match(node *sdk.OpResult, name, wanted string) (excerpt string, has bool) {
 	const excerptReach = 60 // bytes on each side of a match
-	has = strings.Contains(strings.ToLower(node.Path), name)
+	has = matchesName(strings.ToLower(node.Path), name)
 	if !has || wanted == "" {
 		return "", has
 	}
@@ -150,4 +152,20 @@ func Match(node *sdk.OpResult, name, wanted string) (excerpt string, has bool) {
 		data = lower
 	}
 	return strings.ToValidUTF8(string(data[max(at-excerptReach, 0):min(at+len(wanted)+excerptReach, len(data))]), ""), true
+}
+
+// maxPattern limits the bytes of a pattern, whose cost grows with its length. A longer name is only a text.
+const maxPattern = 255
+
+// matchesName reports whether a path contains a text, or whether its last names match the text as a shell's pattern.
+func matchesName(nodePath, name string) bool {
+	if contains := strings.Contains(nodePath, name); contains || len(name) > maxPattern || !strings.ContainsAny(name, "*?[") {
+		return contains
+	}
+	start := len(nodePath)
+	for range strings.Count(name, "/") + 1 {
+		start = strings.LastIndexByte(nodePath[:max(start, 0)], '/')
+	}
+	matches, _ := path.Match(strings.ReplaceAll(name, "[!", "[^"), nodePath[start+1:]) // a malformed pattern is only a text
+	return matches
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -98,7 +97,7 @@ func (opts *createOptions) check() (err error) {
 func (opts *createOptions) create(ctx context.Context, env *cli.Env, c *client.Client, path string, data []byte) (string, error) {
 	op := opts.op(path, data)
 	if !opts.parents {
-		result, err := createNode(ctx, c, op, env.Out.Stderr)
+		result, err := createNode(ctx, c, op)
 		if errors.Is(err, sdk.CodeNoNode) {
 			err = fmt.Errorf("%w: its parent %s is missing; add -p to create the parents too", err, path[:max(strings.LastIndexByte(path, '/'), 1)])
 		}
@@ -108,7 +107,7 @@ func (opts *createOptions) create(ctx context.Context, env *cli.Env, c *client.C
 	if err != nil {
 		return "", err
 	}
-	parents := parentCreator{client: c, acl: working, notes: env.Out.Stderr}
+	parents := parentCreator{client: c, acl: working}
 	name, err := parents.create(ctx, op)
 	if slices.Equal(working, opts.acl) {
 		return name, err
@@ -121,18 +120,11 @@ func (opts *createOptions) create(ctx context.Context, env *cli.Env, c *client.C
 	return name, err
 }
 
-// createNode carries out a create. A node that cannot get the whole ACL of its parent gets the visible entries and the
-// client's own, and notes gets a warning.
-func createNode(ctx context.Context, c sdk.Doer, op sdk.Op, notes io.Writer) (sdk.Result, error) {
+// createNode carries out a create. If the node cannot get its parent's whole ACL, the error suggests an ACL.
+func createNode(ctx context.Context, c sdk.Doer, op sdk.Op) (sdk.Result, error) {
 	result, err := sdk.DoInheriting(ctx, c, op)
-	hidden, ok := errors.AsType[*sdk.HiddenACLError](err)
-	if !ok || len(hidden.Usable) == 0 {
-		return result, err
-	}
-	op.ACL = hidden.Usable
-	if result, err = c.Do(ctx, op); err == nil {
-		fmt.Fprintf(notes, "warning: the ACL of %s leaves out %s, whose entries in that of %s the server hides; --acl sets another\n",
-			result.Path, hidden.LeftOut(), hidden.Parent)
+	if hidden, ok := errors.AsType[*sdk.HiddenACLError](err); ok && len(hidden.Usable) > 0 {
+		err = fmt.Errorf("%w, such as --acl '%s', which leaves out %s", err, strings.Join(acltext.Format(hidden.Usable), ","), hidden.LeftOut())
 	}
 	return result, err
 }

@@ -31,9 +31,10 @@ func findCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "find PATH",
 		Short: "Print the nodes of a subtree whose path or data contains a text",
-		Long: "Print the paths of the nodes from PATH down that match both --name and --data. The texts are no patterns, and their case\n" +
-			"does not matter. With --json, print one object per line, with an excerpt of the data. Finding nothing is no failure.\n\n" + walkHelp,
-		Example: "  grove find /shop --data old-db",
+		Long: "Print the paths of the nodes from PATH down that match both --name and --data, in any case of letters. --name also takes\n" +
+			"a pattern of up to 255 bytes with *, ? or [...]. It must match the node's name, or with slashes the last names of the path.\n" +
+			"With --json, print one object per line, with an excerpt of the data. Finding nothing is no failure.\n\n" + walkHelp,
+		Example: "  grove find /shop --data old-db\n  grove find /shop --name '*.yaml'",
 		Args:    cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			name, data, out, buffer := strings.ToLower(name), strings.ToLower(data), *env.Out, bufio.NewWriter(env.Out.Stdout)
@@ -49,7 +50,7 @@ func findCommand(env *cli.Env) *cobra.Command {
 			return cmp.Or(buffer.Flush(), err, skipped)
 		}),
 	}
-	cmd.Flags().StringVar(&name, "name", "", "only nodes whose path contains this `TEXT`")
+	cmd.Flags().StringVar(&name, "name", "", "only nodes whose path contains this `TEXT`, or whose name matches it as a pattern")
 	cmd.Flags().StringVar(&data, "data", "", "only nodes whose data contains this `TEXT`")
 	return cmd
 }

@@ -59,7 +59,9 @@ func fileFlag(env *cli.Env, cmd *cobra.Command, required bool) *nodeData {
 			d.data, env.Conn.RequestLimit = data, wire.HighestFrameLimit // the server knows its own limit
 		} else if len(args) > 1 {
 			d.data = []byte(args[1])
-			warnIfLiteral(env, args[1])
+			if dash := cmd.ArgsLenAtDash(); dash < 0 || dash > 1 {
+				return refuseFileName(cmd.Name(), args[1])
+			}
 		}
 		return nil
 	}
@@ -95,21 +97,20 @@ func readInput(ctx context.Context, env *cli.Env, name string, limit int64, tooL
 	})
 }
 
-// warnIfLiteral warns that DATA is stored literally, if it looks like the - or @FILE with which other programs read a file.
-func warnIfLiteral(env *cli.Env, data string) {
+// refuseFileName refuses DATA that looks like the - or @FILE with which other programs read a file. It accepts a word such
+// as @daily, unless a file has that name.
+func refuseFileName(command, data string) error {
 	name, at := strings.CutPrefix(data, "@")
-	switch {
-	case data == "-" && cli.IsRedirected(env.Stdin):
-		name = "-"
-	case at && isFile(name):
-	default:
-		return
+	if name == "-" {
+		return fmt.Errorf("%s: to read standard input, write --file -; to store the text %q, write -- before it", command, data)
 	}
-	fmt.Fprintf(env.Out.Stderr, "warning: the data is the text %q; --file %s reads %s\n", data, name,
-		map[bool]string{true: "standard input", false: "the file"}[name == "-"])
+	if at && (isFile(name) || strings.ContainsAny(name, `./\`) && !strings.Contains(name, "\n")) {
+		return fmt.Errorf("%s: to read the file, write --file %.200q; to store the text %.200q, write -- before it", command, name, data)
+	}
+	return nil
 }
 
 func isFile(name string) bool {
 	info, err := os.Stat(name)
-	return err == nil && info.Mode().IsRegular()
+	return err == nil && !info.IsDir()
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// dataHelp explains how to pass data that looks like a flag.
-const dataHelp = "If DATA begins with a dash, write -- before it. --file FILE takes the data from a file, --file - from standard input."
+// dataHelp explains how to pass data that looks like a flag or a file.
+const dataHelp = "If DATA begins with - or @, write -- before it. --file FILE takes the data from a file, --file - from standard input."
 
 func getCommand(env *cli.Env) *cobra.Command {
 	var raw, withStat bool

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
@@ -18,7 +17,6 @@ const emptyObject = "{}"
 type parentCreator struct {
 	client  sdk.Doer
 	acl     []sdk.ACL // of the parents; nil gives them that of the node above
-	notes   io.Writer // receives warnings
 	created []string  // the parents that it has created, from the top down
 }
 
@@ -26,7 +24,7 @@ type parentCreator struct {
 // refuses a node without data. Parents that it has created remain if a later step fails.
 func (p *parentCreator) create(ctx context.Context, op sdk.Op) (string, error) {
 	for {
-		result, err := createNode(ctx, p.client, op, p.notes)
+		result, err := createNode(ctx, p.client, op)
 		if !errors.Is(err, sdk.CodeNoNode) || strings.LastIndexByte(op.Path, '/') <= 0 {
 			return result.Path, err
 		}
@@ -56,10 +54,10 @@ func checkParentBytes(parents []string) error {
 
 func (p *parentCreator) createParent(ctx context.Context, path string) error {
 	op := sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: p.acl}
-	_, err := createNode(ctx, p.client, op, p.notes)
+	_, err := createNode(ctx, p.client, op)
 	if errors.Is(err, sdk.CodeBadArguments) {
 		op.Data = []byte(emptyObject)
-		if _, again := createNode(ctx, p.client, op, p.notes); !errors.Is(again, sdk.CodeBadArguments) {
+		if _, again := createNode(ctx, p.client, op); !errors.Is(again, sdk.CodeBadArguments) {
 			err = again
 		}
 	}

@@ -24,6 +24,7 @@ type registration struct {
 	instance recipes.Instance
 	check    healthCheck
 	runner
+	anyHost bool
 }
 
 func registerCommand(env *cli.Env) *cobra.Command {
@@ -53,6 +54,7 @@ func registerCommand(env *cli.Env) *cobra.Command {
 	flags.StringToStringVar(&r.instance.Metadata, "meta", nil, "tell others `KEY=VALUE` too")
 	flags.StringVar(&r.check.command, "check", "", "show the instance only while this `COMMAND` of the shell succeeds; it runs three times in each --ttl")
 	flags.DurationVar(&r.registry.TTL, "ttl", 30*time.Second, "hide the instance when --check has not succeeded for this time")
+	flags.BoolVar(&r.anyHost, "any-host", false, "accept a HOST that is neither an IP address nor a host name; templates leave it out")
 	r.addFlags(cmd)
 	return cmd
 }
@@ -72,6 +74,9 @@ func (r *registration) parseArgs(path, address string) error {
 	if r.instance.Port, err = strconv.Atoi(port); err != nil || host == "" || r.instance.Port < 1 || r.instance.Port > 65535 {
 		return fmt.Errorf("register: %q is not HOST:PORT, such as 10.0.0.1:8080", address)
 	}
+	if !r.anyHost && !render.IsHost(host) {
+		return fmt.Errorf("register: %q is neither an IP address nor a host name, so templates would leave it out; --any-host accepts that", host)
+	}
 	r.instance.Address = host
 	if r.instance.ID == "" {
 		r.instance.ID = address
@@ -87,9 +92,6 @@ func (r *registration) parseArgs(path, address string) error {
 
 // register keeps the instance registered until ctx ends, or until the command exits if there is one.
 func register(ctx context.Context, env *cli.Env, r *registration, command []string) error {
-	if host := r.instance.Address; !render.IsHost(host) {
-		fmt.Fprintf(env.Out.Stderr, "warning: %q is neither an IP address nor a host name, so templates leave this instance out\n", host)
-	}
 	ctx, restore := withStopSignals(ctx)
 	defer restore()
 	defer r.check.wait()
