@@ -36,6 +36,8 @@ type closedHost struct {
 	sdk.Snapshotter
 }
 
+func (h closedHost) Sync(ctx context.Context) error { return sdk.Complete(h.Host).Sync(ctx) }
+
 func (c closedHost) Status(ctx context.Context) (sdk.Status, error) {
 	status, err := c.Host.Status(ctx)
 	status.LoginRequired = true
