@@ -82,15 +82,52 @@ func TestWatchIntoWaitsForItsServer(t *testing.T) {
 }
 
 // The login can read one of two nodes. An import of the host's directory then stores that file, and no state.
-func TestWatchIntoWarnsAboutUnreadableNodes(t *testing.T) {
+func TestWatchIntoRefusesUnreadableNodes(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := newWorkstation(t)
 		w.serve("--data.dir data")
 		w.works("put /w/dir/a one --retry", "")
 		w.keepRunning("watch /w --into first").printed("2 written", "^$")
 		w.works("create /w/dir/secret two --acl world:anyone:w", "")
-		w.keepRunning("watch /w --into second").printed("2 written", `^warning: this login may not read /w/dir/secret .*: 1\)\n$`)
+		w.expect(1, "", "watch /w --into second --once", "/w/dir/secret: not authorized.*--allow-incomplete")
+		w.keepRunning("watch /w --into second --allow-incomplete").
+			printed("2 written", `^warning: this login may not read /w/dir/secret .*: 1\)\n$`)
 		w.works("import second /copy", "3 created")
+
+		strict := w.keepRunning("watch /w --into third")
+		strict.printed("^$", "/w/dir/secret: not authorized")
+		w.works("delete /w/dir/secret", "") // causes no event
+		time.Sleep(time.Minute)
+		strict.printed("2 written", "^$")
+
+		w.works("put /w/keys {}", "")
+		w.works("create /w/keys/secret two --acl world:anyone:w", "")
+		w.expect(1, "", "watch /w --into fourth --once", "/w/keys/secret: not authorized")
+	})
+}
+
+func TestWatchIntoPrintsRenderings(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const line = "watch /w --into - --template t"
+		w := newWorkstation(t)
+		w.serve("--data.dir data")
+		if err := os.WriteFile("t", []byte("port {{(json .Data).port}};"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		w.works(`put /w {"port":1} --retry`, "")
+		w.works(line+" --once", "^port 1;$")
+		watcher := w.keepRunning(line)
+		w.works(`put /w {"port":null}`, "")
+		w.expect(1, "", line+" --once", "^grove: template: t:1:.*default")
+		w.works(`put /w {"port":2}`, "")
+		w.works(`put /w/other x`, "")
+		time.Sleep(time.Second)
+		watcher.printed("^port 1;port 2;$", "^warning: template: t:1:[^\n]*\n$")
+		w.expect(2, "", "watch /w --into -", "needs --template")
+		w.expect(2, "", line+" --check true", "only prints")
+		if left, _ := filepath.Glob("*-*"); len(left) > 0 {
+			t.Errorf("the watcher has written %q", left)
+		}
 	})
 }
 
@@ -144,7 +181,7 @@ func TestWatchIntoListsOnlyChangedDirectories(t *testing.T) {
 		w.works("create /w/secret x --acl world:anyone:w", "")
 		w.works("put /w/a three", "")
 		time.Sleep(5 * time.Second)
-		other.printed("1 written", "may not read /w/secret")
+		other.printed("^[^\n]*1 written[^\n]*\n$", "/w/secret: not authorized")
 	})
 }
 

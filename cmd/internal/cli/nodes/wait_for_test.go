@@ -156,9 +156,9 @@ func TestHostThatLacksAnUnreadableNodeIsNotCurrent(t *testing.T) {
 					c.watcher("web", "/h", dir)
 				}
 				c.files("a", "2", "sub/key", "2")
-				c.run(line, cli.ExitFailed, "cannot read the subtree: "+dir+" is incomplete: /h/sub/key: not authorized", "(refused: web)")
-				if data, _ := os.ReadFile(filepath.Join(dir, "a")); string(data) != "2" {
-					t.Errorf("the host has %q of the readable node", data)
+				c.run(line, cli.ExitFailed, "cannot read the subtree: cannot update "+dir+": /h/sub/key: not authorized", "(refused: web)")
+				if data, _ := os.ReadFile(filepath.Join(dir, "a")); data != nil {
+					t.Errorf("the host has %q of the incomplete change", data)
 				}
 
 				c.setACL("/h/sub/key", sdk.OpenACL())

@@ -30,6 +30,7 @@ type intoFlags struct {
 	modes          []string
 	commandPause   time.Duration
 	once           bool
+	incomplete     bool
 	commandTimeout time.Duration
 	report         reportFlags
 }
@@ -38,9 +39,10 @@ type intoFlags struct {
 func withInto(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 	var f intoFlags
 	flags := cmd.Flags()
-	flags.StringVar(&f.into, "into", "", "keep the directory `DIR` equal to the subtree; with --template, the file to write")
+	flags.StringVar(&f.into, "into", "", "keep the directory `DIR` equal to the subtree; with --template, the file to write, or - to print")
 	flags.StringVar(&f.template, "template", "", "render the subtree with the Go template in `FILE`")
 	flags.BoolVar(&f.once, "once", false, "write the files one time, and exit")
+	flags.BoolVar(&f.incomplete, "allow-incomplete", false, "leave out nodes that the login may not read, and data that no file can hold")
 	flags.DurationVar(&f.commandTimeout, "command-timeout", time.Minute, "stop COMMAND or the check after this time, and count the run as failed")
 	flags.DurationVar(&f.commandPause, "command-pause", defaultCommandPause, "after each run of COMMAND, gather changes for this time")
 	flags.StringVar(&f.checkLine, "check", "", "run the shell command `LINE` on the new files, and put the last good files back if it fails")
@@ -51,7 +53,7 @@ func withInto(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 		"atomically. The last good files stay while the cluster is down. A failed COMMAND runs again until it succeeds."
 	cmd.Args = f.check
 	printEvents := cmd.RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.RunE = endAtHangup(func(cmd *cobra.Command, args []string) error {
 		if f.into == "" {
 			return printEvents(cmd, args)
 		}
@@ -60,8 +62,25 @@ func withInto(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 			return err
 		}
 		return cli.Fail(f.run(cmd.Context(), env, s))
-	}
+	})
 	return cmd
+}
+
+// endAtHangup makes SIGHUP stop a watcher and its COMMAND, as when the terminal closes, and makes that a failure.
+func endAtHangup(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		if signal.Ignored(syscall.SIGHUP) {
+			return run(cmd, args)
+		}
+		outer := cmd.Context()
+		ctx, stop := signal.NotifyContext(outer, syscall.SIGHUP)
+		defer stop()
+		cmd.SetContext(ctx)
+		if err := run(cmd, args); ctx.Err() == nil || outer.Err() != nil {
+			return err
+		}
+		return cli.Fail(errors.New("watch: SIGHUP has ended the watcher; start it again, with nohup if it must outlive its terminal"))
+	}
 }
 
 func (f *intoFlags) check(cmd *cobra.Command, args []string) error {
@@ -73,8 +92,12 @@ func (f *intoFlags) check(cmd *cobra.Command, args []string) error {
 		return errors.New("watch: --into and --template cannot be empty")
 	case f.into == "" && (len(args) > 1 || f.once || given("template") || given("command-timeout")):
 		return errors.New("watch: --once, --template and a command need --into")
-	case f.into == "" && (given("check") || given("mode") || given("command-pause")):
-		return errors.New("watch: --check, --mode and --command-pause need --into")
+	case f.into == "" && (given("check") || given("mode") || given("command-pause") || f.incomplete):
+		return errors.New("watch: --allow-incomplete, --check, --mode and --command-pause need --into")
+	case f.into == "-" && f.template == "":
+		return errors.New("watch: --into - prints a rendering, so it needs --template; for a directory of that name, write ./-")
+	case f.into == "-" && (len(args) > 1 || given("check") || given("mode") || given("report")):
+		return errors.New("watch: --check, --mode, --report and a command need a file, but --into - only prints")
 	case given("check") && strings.TrimSpace(f.checkLine) == "":
 		return errors.New("watch: --check cannot be empty")
 	case f.commandPause < 0:
@@ -86,11 +109,13 @@ func (f *intoFlags) check(cmd *cobra.Command, args []string) error {
 }
 
 func (f *intoFlags) newSync(env *cli.Env, root string, command []string) (*filesync.Sync, error) {
-	s := &filesync.Sync{Root: root, Into: f.into, Pause: f.commandPause}
+	s := &filesync.Sync{Root: root, Into: f.into, Pause: f.commandPause, AllowIncomplete: f.incomplete}
 	s.Warn = func(message string) { fmt.Fprintln(env.Out.Stderr, "warning:", message) }
 	// This comes first, because an unchecked change may have broken the command or the template.
-	if err := filesync.Recover(f.into, f.template != "", s.Warn); err != nil {
-		return nil, cli.Fail(err)
+	if f.into != "-" {
+		if err := filesync.Recover(f.into, f.template != "", s.Warn); err != nil {
+			return nil, cli.Fail(err)
+		}
 	}
 	if err := f.addModes(&s.Modes); err != nil {
 		return nil, err
@@ -142,19 +167,17 @@ func (f *intoFlags) addModes(modes *filesync.Modes) error {
 }
 
 func (f *intoFlags) run(ctx context.Context, env *cli.Env, s *filesync.Sync) error {
-	if (s.Command != nil || s.Check != nil) && !signal.Ignored(syscall.SIGHUP) { // the command must end when the terminal closes
-		var stop context.CancelFunc
-		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
-		defer stop()
-	}
-	source := &subtreeSource{env: env, root: s.Root, warn: s.Warn}
+	source := &subtreeSource{env: env, root: s.Root, warn: s.Warn, allowIncomplete: f.incomplete, listAlways: f.into == "-"}
 	f.report.connect(source, s)
-	if f.once {
-		s.Follow = source.once
-		return s.Once(ctx)
-	}
+	run := s.Run
 	s.Follow = source.follow
-	if err := s.Run(ctx); ctx.Err() == nil {
+	if f.once {
+		run, s.Follow = s.Once, source.once
+	}
+	if f.into == "-" {
+		run = func(ctx context.Context) error { return s.Print(ctx, env.Out.Stdout, f.once) }
+	}
+	if err := run(ctx); f.once || ctx.Err() == nil {
 		return err
 	}
 	return nil // an interrupt is the normal end

@@ -57,7 +57,7 @@ func (f *reportFlags) connect(source *subtreeSource, s *filesync.Sync) {
 	if err != nil {
 		into = s.Into
 	}
-	source.sessions.Versions = true
+	source.sessions.Versions, source.listAlways = true, true
 	source.reporter = hostreport.NewReporter(f.group, f.name, s.Root, into, s.Warn)
 	s.Result = func(r filesync.Result) { source.reporter.Finished(r.Version, r.Err, r.Output) }
 }

@@ -24,7 +24,9 @@ type subtreeSource struct {
 	root string
 	warn func(string)
 
-	reporter *hostreport.Reporter // nil without --report
+	reporter        *hostreport.Reporter // nil without --report
+	allowIncomplete bool
+	listAlways      bool // look for unreadable nodes after each update, and not only at the start of a session
 
 	sessions mirror.Sessions
 	failing  bool // a failure has been reported since the last update
@@ -69,25 +71,26 @@ func refusesLogin(err error) bool {
 
 // read supplies the updates of one session.
 func (s *subtreeSource) read(ctx context.Context, c *client.Client, use func(filesync.Update) error) error {
-	unreadable := unreadableNodes{root: s.root, warn: s.warn}
+	unreadable := unreadableNodes{root: s.root}
 	return s.sessions.Source(c)(ctx, s.root, func(u mirror.Update) error {
-		if u.Fresh || s.reporter != nil {
+		if u.Fresh || !s.allowIncomplete && (s.listAlways || len(unreadable.paths) > 0) {
 			if err := unreadable.update(ctx, c, u); err != nil {
 				return err
 			}
+			if paths := unreadable.paths; s.allowIncomplete && len(paths) > 0 {
+				s.warn(fmt.Sprintf("this login may not read %s (unreadable nodes: %d)", paths[0], len(paths)))
+			}
 		}
 		s.failing = false
-		var incomplete error
 		if s.reporter != nil {
 			s.reporter.Received(u)
-			incomplete = unreadable.err()
 		}
 		hidden := func(ctx context.Context, path string) (bool, error) {
 			ctx, cancel := context.WithTimeout(ctx, s.env.Conn.Timeout)
 			defer cancel()
 			return u.Hidden(ctx, path)
 		}
-		return use(filesync.Update{Fresh: u.Fresh, Changes: u.Changes, Version: u.Version, Hidden: hidden, Incomplete: incomplete})
+		return use(filesync.Update{Fresh: u.Fresh, Changes: u.Changes, Version: u.Version, Hidden: hidden, Unreadable: unreadable.paths})
 	})
 }
 

@@ -3,7 +3,6 @@ package nodes
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -18,9 +17,8 @@ import (
 // those nodes, so only the listings of their parents show them.
 type unreadableNodes struct {
 	root string
-	warn func(string)
 
-	copied map[string]bool  // by path; true for a node with null data
+	copied map[string]bool  // by path; true for a node with null data or unreadable children
 	paths  []string         // the unreadable nodes at the last update, sorted
 	listed map[string]int64 // the pzxid of each directory at its last listing; -1 if the copy lacked a child
 }
@@ -32,7 +30,7 @@ type listing struct {
 	unreadable []string
 }
 
-// update checks the directories of the copy after an update, and warns if it finds other unreadable nodes than before.
+// update checks the directories of the copy after an update.
 func (n *unreadableNodes) update(ctx context.Context, c *client.Client, u mirror.Update) error {
 	if u.Fresh {
 		n.copied, n.paths, n.listed = map[string]bool{}, nil, nil
@@ -49,7 +47,7 @@ func (n *unreadableNodes) update(ctx context.Context, c *client.Client, u mirror
 		if node != n.root {
 			directories[path.Dir(node)] = true
 		}
-		if node == n.root || null {
+		if data := string(u.Nodes[node]); node == n.root || null || u.Fresh && (data == "" || data == emptyObject) {
 			directories[node] = true
 		}
 	}
@@ -64,23 +62,15 @@ func (n *unreadableNodes) update(ctx context.Context, c *client.Client, u mirror
 	for _, l := range found {
 		paths = append(paths, l.unreadable...)
 		n.listed[l.dir] = l.pzxid
+		if _, copied := n.copied[l.dir]; copied && len(l.unreadable) > 0 {
+			n.copied[l.dir] = true
+		}
+	}
+	if _, hasRoot := n.copied[n.root]; !hasRoot && len(n.copied) > 0 { // no listing shows the root
+		paths = append(paths, n.root)
 	}
 	slices.Sort(paths)
-	if len(paths) > 0 && !slices.Equal(paths, n.paths) {
-		n.warn(fmt.Sprintf("this login may not read %s (unreadable nodes: %d)", paths[0], len(paths)))
-	}
 	n.paths = paths
-	return nil
-}
-
-// err returns an error that wraps sdk.CodeNoAuth if there are unreadable nodes.
-func (n *unreadableNodes) err() error {
-	if _, hasRoot := n.copied[n.root]; !hasRoot && len(n.copied) > 0 { // no listing shows the root
-		return fmt.Errorf("%s: %w", n.root, sdk.CodeNoAuth)
-	}
-	if len(n.paths) > 0 {
-		return fmt.Errorf("%s: %w (unreadable nodes: %d)", n.paths[0], sdk.CodeNoAuth, len(n.paths))
-	}
 	return nil
 }
 

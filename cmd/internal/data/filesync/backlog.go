@@ -16,7 +16,7 @@ type Update struct {
 	Changes []sdk.Change
 	Hidden  func(ctx context.Context, path string) (bool, error) // must work in any goroutine
 
-	Incomplete error // optional; says which nodes this version lacks, and becomes its result if nothing else fails
+	Unreadable []string // the paths that the version lacks because the login may not read them, as far as they are known
 }
 
 // backlog merges whole updates. It keeps only the last change of each node.
@@ -28,7 +28,7 @@ type backlog struct {
 	fresh      bool
 	hidden     func(context.Context, string) (bool, error)
 	changes    map[string]sdk.Change
-	incomplete error
+	unreadable []string
 }
 
 func (b *backlog) add(u Update) {
@@ -37,7 +37,7 @@ func (b *backlog) add(u Update) {
 	if u.Fresh || b.changes == nil {
 		b.fresh, b.changes = u.Fresh, map[string]sdk.Change{}
 	}
-	b.version, b.hidden, b.incomplete = u.Version, u.Hidden, u.Incomplete
+	b.version, b.hidden, b.unreadable = u.Version, u.Hidden, u.Unreadable
 	for _, c := range u.Changes {
 		b.changes[c.Path] = c
 	}
@@ -51,7 +51,7 @@ func (b *backlog) add(u Update) {
 func (b *backlog) take() Update {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	u := Update{b.version, b.fresh, slices.Collect(maps.Values(b.changes)), b.hidden, b.incomplete}
+	u := Update{b.version, b.fresh, slices.Collect(maps.Values(b.changes)), b.hidden, b.unreadable}
 	b.changes, b.fresh = nil, false
 	return u
 }

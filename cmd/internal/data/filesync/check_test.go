@@ -122,7 +122,9 @@ func TestStartUndoesAnInterruptedWriteOrUndo(t *testing.T) {
 		h.must(err)
 		w.apply(h.update(true, badNodes))
 		d := w.dir
-		p, err := newPlan(d, w.entries())
+		wanted, err := w.entries()
+		h.must(err)
+		p, err := newPlan(d, wanted)
 		h.must(errors.Join(err, d.stageAll(p), d.prepareUndo(p)))
 		steps, part, left := p.steps(), *p, n
 		take := func(most int) int {
@@ -226,12 +228,12 @@ func TestFailedUndoIsRepeated(t *testing.T) {
 		h.failing.Store(true)
 		send := h.start()
 		send(true, "a=1 b=1")
-		send(false, "a/x=typo b=2")
+		send(false, "a= a/x=typo b=2")
 		h.failing.Store(false)
 		pass(time.Hour)
 		h.want("a a/cache= b=1", 1)
 		h.must(os.Remove(h.dir + "/a/cache"))
-		send(false, "-a/x")
+		send(false, "a=1 -a/x")
 		h.want("a=1 b=2", 2)
 	})
 }

@@ -13,21 +13,29 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// checkRoot returns an error if the files must stay because the root is missing, as with a wrong path or an empty cluster.
-// A template accepts a deleted root, because the node of a service disappears after its last instance.
-func (w *writer) checkRoot(ctx context.Context) error {
-	if w.tree.has(".") {
-		return nil
+// errUnreadable is the reason to leave out a node that the login may not read.
+var errUnreadable = fmt.Errorf("%w; grant the permission to read it", sdk.CodeNoAuth)
+
+// checkReadable returns an error if the files must stay because a node is unreadable, or because the root is missing, as
+// with a wrong path or an empty cluster. For a template, render decides about a missing root.
+func (w *writer) checkReadable(ctx context.Context) error {
+	if !w.tree.has(".") {
+		switch hidden, err := w.hidden(ctx, w.Root); {
+		case err != nil:
+			return err
+		case hidden:
+			return fmt.Errorf("%s: %w", w.Root, sdk.CodeNoAuth)
+		case w.Template == nil:
+			return fmt.Errorf("%s: %w", w.Root, sdk.CodeNoNode)
+		}
 	}
-	switch hidden, err := w.hidden(ctx, w.Root); {
-	case err != nil:
-		return err
-	case hidden:
-		return fmt.Errorf("%s: %w", w.Root, sdk.CodeNoAuth)
-	case w.Template == nil:
-		return fmt.Errorf("%s: %w", w.Root, sdk.CodeNoNode)
+	for i := 0; i < len(w.unreadable) && !w.AllowIncomplete; i++ {
+		if hidden, err := w.hidden(ctx, w.unreadable[i]); err != nil { // the deletion of that node causes no update
+			return err
+		} else if hidden {
+			return w.leaveOut(strings.TrimPrefix(w.unreadable[i], w.Root), errUnreadable)
+		}
 	}
-	w.warnOnce(".", "does not exist, so the template gets an empty node")
 	return nil
 }
 
@@ -48,7 +56,9 @@ func (w *writer) keepHidden(ctx context.Context, wanted map[string]entry) error 
 			delete(w.warned, name)
 			continue
 		}
-		w.skipped[name] = true
+		if !w.AllowIncomplete {
+			return w.leaveOut(name, errUnreadable)
+		}
 		w.warnOnce(name, "is no longer readable with this login, so its last copy stays")
 		delete(wanted, name)
 		for parent := path.Dir(name); parent != "."; parent = path.Dir(parent) {

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"path"
-	"slices"
 	"strings"
 	"sync"
 )
@@ -23,13 +20,6 @@ type Result struct {
 
 // conclude passes the result of the current version to Sync.Result, and returns its error. An interruption is no result.
 func (w *writer) conclude(ctx context.Context, err error) error {
-	if err == nil && w.incomplete != nil {
-		err = fmt.Errorf("%s is incomplete: %w", w.Into, w.incomplete)
-	}
-	if err == nil && len(w.skipped) > 0 {
-		first := path.Join(w.Root, slices.Min(slices.Collect(maps.Keys(w.skipped))))
-		err = fmt.Errorf("%s is incomplete: skipped %d of the nodes, such as %s", w.Into, len(w.skipped), first)
-	}
 	r := Result{Version: w.version, Err: err}
 	if failed, ok := errors.AsType[*programError](err); ok {
 		r.Output = failed.output

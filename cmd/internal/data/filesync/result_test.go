@@ -53,6 +53,6 @@ func TestEachVersionGetsItsResult(t *testing.T) {
 		send(false, ".grove-watch=1")
 		send(false, "a=3")
 		send(false, "-.grove-watch")
-		expect("6 skipped 1", "7 /app/.grove-watch", "8 ok")
+		expect("6 are reserved", "7 /app/.grove-watch", "8 ok")
 	})
 }

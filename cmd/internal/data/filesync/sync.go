@@ -27,6 +27,8 @@ type Sync struct {
 	Pause    time.Duration    // how long Run gathers changes after each run of Command
 	Modes    Modes
 
+	AllowIncomplete bool // leave out what the login may not read or no file can hold, instead of refusing the whole change
+
 	// Follow calls use with each update of the subtree, like mirror.Keep, and returns the error of use.
 	Follow func(ctx context.Context, use func(Update) error) error
 

@@ -139,10 +139,10 @@ func TestFilesFollowTheSubtree(t *testing.T) {
 		send(true, ". a=1 d e=")
 		h.want("a=1 d e=", 1)
 		h.once(".", "already writes")
-		send(false, "a/b=2 d=3 -e")
+		send(false, "a= a/b=2 d=3 -e")
 		h.want("a a/b=2 d=3", 2)
 		h.put("d", "4")
-		send(false, "-a/b")
+		send(false, "a=1 -a/b")
 		h.want("a=1 d=4", 3) // a change reads no other file
 		pass(checkInterval)
 		h.want("a=1 d=3", 4)
@@ -201,7 +201,11 @@ func TestRestartDeletesOnlyOwnFiles(t *testing.T) {
 
 func TestLinksAndOddNames(t *testing.T) {
 	h := newHost(t)
-	h.once("d/a=1 .Grove-Watch/journal=x "+strings.Repeat("n", 256)+"=1 茶%=2", "skipped 3")
+	nodes := "d/a=1 .Grove-Watch/journal=x " + strings.Repeat("n", 256) + "=1 茶%=2"
+	h.once(nodes, "rename the node, or pass --allow-incomplete")
+	h.want("", 0)
+	h.AllowIncomplete = true
+	h.once(nodes, "")
 	h.must(os.Rename(h.dir+"/d", h.dir+"/mine"))
 	h.must(os.Symlink("mine", h.dir+"/d"))
 	h.once("d/a=2", "symbolic link")
@@ -238,7 +242,10 @@ func TestUnreadableNodesKeepTheirFiles(t *testing.T) {
 	h := newHost(t)
 	h.once("a=1 d= d/b=1", "")
 	h.hidden = []string{"/app/d/b"}
-	h.once("a=2 d=", "skipped 1")
+	h.once("a=2 d=", "/app/d/b: not authorized")
+	h.want("a=1 d d/b=1", 1)
+	h.AllowIncomplete = true
+	h.once("a=2 d=", "")
 	h.want("a=2 d d/b=1", 2)
 	h.hidden = nil
 	h.once("a=2", "")
@@ -260,4 +267,35 @@ func TestTemplateKeepsTheLastGoodFile(t *testing.T) {
 	h.want("f=a:100000000,b:80,[::1]:80,z", 1)
 	h.once("", "")
 	h.want("f=", 2)
+}
+
+func TestTemplateRefusesAMissingRoot(t *testing.T) {
+	h := newHost(t)
+	var err error
+	h.Into += "/f"
+	h.Template, err = render.Parse("t", `{{.Get "a"}}`)
+	h.must(err)
+	h.once("a=1", "")
+	h.once("", "create it, or pass --allow-incomplete")
+	h.want("f=1", 1)
+	h.AllowIncomplete = true
+	h.once("", "")
+	h.want("f=", 2)
+}
+
+func TestDataOfANodeWithChildrenStopsTheChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost(t)
+		h.once(".=new a=1", "/app: it has children")
+		h.once(".=new", "watch its parent")
+		expect := h.results()
+		send := h.start()
+		send(true, ".={} a=1 d={} d/b=1")
+		send(false, "a/lock=1 d/b=2")
+		pass(time.Hour)
+		h.want("a=1 d d/b=1", 1)
+		send(false, "-a/lock")
+		h.want("a=1 d d/b=2", 2)
+		expect("3 ok", "4 /app/a: it has children", "5 ok")
+	})
 }

@@ -1,6 +1,7 @@
 package filesync
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"path"
@@ -63,20 +64,23 @@ func (t *tree) addNames(name string, names map[string]bool) {
 	}
 }
 
-// entry returns what a node is on disk. The error says why the node cannot be on disk.
+// entry returns what a node is on disk. The error says why the node, or its data, cannot be on disk.
 func (t *tree) entry(name string) (entry, error) {
 	if !t.has(name) {
 		return entry{}, nil
 	}
 	if err := checkName(name); err != nil {
-		return entry{}, err
+		return entry{}, fmt.Errorf("%w; rename the node", err)
 	}
 	data := t.data[name]
-	switch {
-	case name == "." && len(data) > 0 && t.children[name] == nil:
-		return entry{}, errors.New("only the nodes below it become files; watch its parent, or use --template")
-	case name == "." || data == nil || t.children[name] != nil:
-		return entry{kind: kindDirectory}, nil
+	if name == "." || data == nil || t.children[name] != nil {
+		switch text := string(bytes.TrimSpace(data)); {
+		case text == "" || text == "{}": // a parent gets {} if a rule demands data
+			return entry{kind: kindDirectory}, nil
+		case t.children[name] == nil:
+			return entry{}, errors.New("only the nodes below it become files; watch its parent, or use --template")
+		}
+		return entry{kind: kindDirectory}, errors.New("it has children, so no file can hold its data; move the data to a child")
 	}
 	return entry{kind: kindFile, data: data}, nil
 }

@@ -20,15 +20,14 @@ type writer struct {
 	touched    map[string]bool   // names to compare in the next write
 	checkAll   bool              // the next write compares all names
 	warned     map[string]string // the last warning about each name
-	skipped    map[string]bool   // names of the nodes that the files do not follow
 	rejected   rejection         // the zero value after a successful write
 	version    int64             // of the tree
-	incomplete error             // of the last update
+	unreadable []string          // of the last update
 	last       *Result           // the last argument of Sync.Result
 }
 
 func newWriter(s *Sync) (*writer, error) {
-	w := &writer{Sync: s, touched: map[string]bool{}, warned: map[string]string{}, skipped: map[string]bool{}}
+	w := &writer{Sync: s, touched: map[string]bool{}, warned: map[string]string{}}
 	if err := w.open(); err != nil {
 		return nil, fmt.Errorf("cannot write %s: %w", s.Into, err)
 	}
@@ -72,7 +71,7 @@ func locate(into string, template bool) (dir, state string) {
 func (w *writer) close() { w.dir.close() }
 
 func (w *writer) apply(u Update) {
-	w.version, w.hidden, w.incomplete = u.Version, u.Hidden, u.Incomplete
+	w.version, w.hidden, w.unreadable = u.Version, u.Hidden, u.Unreadable
 	if u.Fresh {
 		w.tree, w.checkAll = newTree(w.Root), true
 	}
@@ -94,7 +93,7 @@ func (w *writer) write(ctx context.Context) (report Report, err error) {
 			return report, err
 		}
 	}
-	if err := w.checkRoot(ctx); err != nil {
+	if err := w.checkReadable(ctx); err != nil {
 		return report, err
 	}
 	if err := w.open(); err != nil {
@@ -103,7 +102,10 @@ func (w *writer) write(ctx context.Context) (report Report, err error) {
 	if w.Template != nil {
 		return w.writeTemplate(ctx)
 	}
-	wanted := w.entries()
+	wanted, err := w.entries()
+	if err != nil {
+		return report, err
+	}
 	if err := w.keepHidden(ctx, wanted); err != nil {
 		return report, err
 	}
@@ -115,17 +117,16 @@ func (w *writer) writeTemplate(ctx context.Context) (Report, error) {
 	if err := w.trackSources(ctx, name); err != nil {
 		return Report{}, err
 	}
-	data, err := w.Template.Render(ctx, templateTree{w.tree}, w.Warn)
+	data, err := w.render(ctx)
 	if err != nil {
 		return Report{}, err
 	}
 	return w.put(ctx, map[string]entry{name: {kindFile, data, w.Modes.Of(name)}})
 }
 
-// entries returns the wanted entries for the names that may differ, and warns about data that reaches no file.
-func (w *writer) entries() map[string]entry {
+// entries returns the wanted entries for the names that may differ.
+func (w *writer) entries() (map[string]entry, error) {
 	if w.checkAll {
-		clear(w.skipped)
 		w.tree.addNames(".", w.touched)
 		for name := range w.dir.journal.Owned {
 			for ; name != "."; name = path.Dir(name) {
@@ -135,14 +136,12 @@ func (w *writer) entries() map[string]entry {
 	}
 	wanted := map[string]entry{}
 	for _, name := range slices.Sorted(maps.Keys(w.touched)) {
-		delete(w.skipped, name)
 		e, err := w.tree.entry(name)
 		switch {
 		case err != nil:
-			w.skipped[name] = true
-			w.warnOnce(name, "is skipped: "+err.Error())
-		case e.kind == kindDirectory && len(w.tree.data[name]) > 0:
-			w.warnOnce(name, "has children, so it becomes a directory and its own data is not written")
+			if err := w.leaveOut(name, err); err != nil {
+				return nil, err
+			}
 		case e.kind != kindAbsent:
 			delete(w.warned, name)
 		}
@@ -151,7 +150,16 @@ func (w *writer) entries() map[string]entry {
 			wanted[name] = e
 		}
 	}
-	return wanted
+	return wanted, nil
+}
+
+// leaveOut refuses a change in which the files would lack a node. With AllowIncomplete, it warns.
+func (w *writer) leaveOut(name string, reason error) error {
+	if !w.AllowIncomplete {
+		return fmt.Errorf("%s: %w, or pass --allow-incomplete to write the rest", path.Join(w.Root, name), reason)
+	}
+	w.warnOnce(name, "is not written: "+reason.Error())
+	return nil
 }
 
 func (w *writer) warnOnce(name, message string) {

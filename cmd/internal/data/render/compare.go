@@ -8,25 +8,19 @@ import (
 	"strings"
 )
 
-// These functions replace the comparisons of text/template, which know neither number nor zero, and refuse to compare an
+// These functions replace the comparisons of text/template, which know no numbers of documents, and refuse to compare an
 // integer with a float.
 
 // valueOf returns the value of any kind of number, and nil for other operands.
-func valueOf(operand any) *big.Float {
-	switch operand.(type) {
-	case number, zero, int, int64, uint8, float64:
-		return parseNumber(fmt.Sprint(operand))
-	}
-	return nil
-}
+func valueOf(operand any) *big.Float { return parseNumber(string(numberOf(operand))) }
 
-// textOf returns a string, or the text of a document's number.
+// textOf returns a string, or the text of a document's number or literal.
 func textOf(operand any) (text string, ok bool) {
-	switch operand.(type) {
-	case string, number, zero:
-		return fmt.Sprint(operand), true
+	v := reflect.ValueOf(reveal(operand))
+	if v.Kind() != reflect.String {
+		return "", false
 	}
-	return "", false
+	return v.String(), true
 }
 
 // order returns -1, 0 or 1. A string beside a document's number counts as a number, if it is the text of a number.
@@ -60,14 +54,18 @@ func equal(a, b any) (bool, error) {
 	}
 	s, aIsText := textOf(a)
 	t, bIsText := textOf(b)
-	x, y := reflect.ValueOf(a), reflect.ValueOf(b)
+	p, aIsSwitch := truthOf(a)
+	q, bIsSwitch := truthOf(b)
+	x, y := reflect.ValueOf(reveal(a)), reflect.ValueOf(reveal(b))
 	switch {
 	case aIsText && bIsText:
 		return s == t, nil
+	case aIsSwitch && bIsSwitch:
+		return p == q, nil
 	case isNil(x) || isNil(y):
 		return isNil(x) == isNil(y), nil
 	case x.Kind() == y.Kind() && x.Comparable() && y.Comparable():
-		return a == b, nil
+		return x.Equal(y), nil
 	}
 	return false, errIncompatible(a, b)
 }
@@ -102,7 +100,13 @@ func kindOf(operand any) string {
 	if valueOf(operand) != nil {
 		return "a number"
 	}
-	switch operand.(type) {
+	switch reveal(operand).(type) {
+	case literal:
+		return "an unquoted YAML value"
+	case tagged:
+		return "a value with a YAML tag"
+	case []any, []string, []*node, []instance:
+		return "a list"
 	case nil:
 		return "a missing value"
 	case *node:

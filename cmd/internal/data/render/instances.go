@@ -3,7 +3,6 @@ package render
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"math"
 	"net"
 	"net/netip"
@@ -22,12 +21,13 @@ type instance struct {
 // Instances returns the children that 'grove register' or Curator's service discovery has written, sorted by name. It
 // leaves out instances without a valid address, because templates put addresses into other programs' syntax.
 func (n *node) Instances() (instances []instance) {
+	n.of.service = true
 	for _, child := range n.Children() {
-		i, ok := parseInstance(readTree(n.of, n.of.tree.Data, child.name))
+		i, ok := parseInstance(n.of.tree.Data(child.name))
 		switch {
 		case !ok:
 		case !isHostPort(i.HostPort):
-			n.of.warnings[fmt.Sprintf("the template leaves out %q: %.100q is not a valid address", child.Path(), i.HostPort)] = true
+			n.of.invalid[child.Path()] = i.HostPort
 		default:
 			instances = append(instances, i)
 		}
@@ -48,8 +48,15 @@ func parseInstance(data []byte) (i instance, ok bool) {
 	if i.Port != 0 {
 		i.HostPort = net.JoinHostPort(withoutBrackets(i.Address), strconv.Itoa(i.Port))
 	}
-	if json.Unmarshal(stored.Payload, &i.Metadata) != nil {
-		i.Metadata = nil
+	var payload map[string]json.RawMessage
+	_ = json.Unmarshal(stored.Payload, &payload) // any other payload has no metadata
+	i.Metadata = map[string]string{}
+	for key, value := range payload {
+		text := ""
+		if json.Unmarshal(value, &text) != nil { // other programs also store numbers and booleans
+			text = string(value)
+		}
+		i.Metadata[key] = text
 	}
 	delete(i.Metadata, "@class") // Curator adds the Java type of the payload
 	return i, true

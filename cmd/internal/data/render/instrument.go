@@ -1,93 +1,82 @@
 package render
 
 import (
+	"regexp"
 	"slices"
-	"strings"
 	"text/template/parse"
 )
 
-// The names of rendering.nest and rendering.noteZero. The parser does not know them, so no user's template can call them.
-const nestFunction, zeroFunction = "_nest", "_zero"
+// The functions that instrument adds. The parser does not know them, so no user's template can call them.
+const printFunction, orFunction, stepFunction, enterFunction, leaveFunction = "_print", "_or", "_step", "_enter", "_leave"
 
-// addedCall is what the instrumenter adds to the commands that an error quotes.
-const addedCall = " | " + zeroFunction + " ..."
+// addedCalls matches the added functions in an error of text/template.
+var addedCalls = regexp.MustCompile(` \| _or (true|false)| at <_[^>]*>|error calling _\w+: `)
 
-// instrumenter changes a parsed template, so that a rendering learns what the template does.
-type instrumenter struct{ text string }
-
-// block starts a block with an empty text, so that each round of a loop writes. It surrounds each call of a template with
-// the numbers of blocks and ranges in which the call is.
-func (in instrumenter) block(block *parse.ListNode, blocks, ranges int) {
-	if block == nil {
-		return
-	}
-	nodes := []parse.Node{&parse.TextNode{NodeType: parse.NodeText}}
-	for _, n := range block.Nodes {
-		nodes = append(nodes, n)
-		switch n := n.(type) {
-		case *parse.ActionNode:
-			in.operands(n.Pipe)
-		case *parse.IfNode:
-			in.branch(&n.BranchNode, blocks+1, ranges)
-		case *parse.WithNode:
-			in.branch(&n.BranchNode, blocks+1, ranges)
-		case *parse.RangeNode:
-			in.branch(&n.BranchNode, blocks+1, ranges+1)
-		case *parse.TemplateNode:
-			in.operands(n.Pipe)
-			enter, leave := pipeOf(call(nestFunction, blocks, ranges)), pipeOf(call(nestFunction, -blocks, -ranges))
-			nodes = append(nodes[:len(nodes)-1], &parse.ActionNode{Pipe: enter}, n, &parse.ActionNode{Pipe: leave})
+// instrument adds the checks for which text/template has no hook: of each printed value, of each value that 'or' replaces,
+// and of the limits in each loop. isTest says that only the truth of the node matters.
+func instrument(n parse.Node, isTest bool) {
+	switch n := n.(type) {
+	case *parse.ListNode:
+		for i := 0; n != nil && i < len(n.Nodes); i++ {
+			instrument(n.Nodes[i], false)
 		}
-	}
-	block.Nodes = nodes
-}
-
-func (in instrumenter) branch(b *parse.BranchNode, blocks, ranges int) {
-	in.operands(b.Pipe)
-	if b.NodeType != parse.NodeRange {
-		b.Pipe.Cmds = append(b.Pipe.Cmds, in.noteZero(b))
-	}
-	in.block(b.List, blocks, ranges)
-	in.block(b.ElseList, blocks, ranges)
-}
-
-// operands passes each operand whose truth 'and', 'or' or 'not' tests through noteZero. 'and' and 'or' do not test their
-// last operand, which may come from the command before.
-func (in instrumenter) operands(n parse.Node) {
-	if chain, ok := n.(*parse.ChainNode); ok {
-		n = chain.Node
-	}
-	pipe, _ := n.(*parse.PipeNode)
-	if pipe == nil {
-		return
-	}
-	for i, cmd := range slices.Backward(pipe.Cmds) {
-		name := cmd.Args[0].String()
-		for j, operand := range cmd.Args {
-			in.operands(operand)
-			tested := name == "not" || (name == "and" || name == "or") && (i > 0 || j < len(cmd.Args)-1)
-			if tested && j > 0 && operand.Type() != parse.NodeNil {
-				cmd.Args[j] = pipeOf(&parse.CommandNode{Pos: operand.Position(), Args: []parse.Node{operand}}, in.noteZero(operand))
-			}
+	case *parse.ActionNode:
+		instrument(n.Pipe, false)
+		if len(n.Pipe.Decl) == 0 {
+			n.Pipe.Cmds = append(n.Pipe.Cmds, call(n, printFunction))
 		}
-		if name == "not" && i > 0 {
-			pipe.Cmds = slices.Insert(pipe.Cmds, i, in.noteZero(cmd))
+	case *parse.IfNode:
+		instrumentBranch(&n.BranchNode, true)
+	case *parse.WithNode:
+		instrumentBranch(&n.BranchNode, false)
+	case *parse.RangeNode:
+		instrumentBranch(&n.BranchNode, false)
+		n.List.Nodes = slices.Insert(n.List.Nodes, 0, action(call(n, stepFunction)))
+	case *parse.TemplateNode:
+		instrument(n.Pipe, false)
+	case *parse.ChainNode:
+		instrument(n.Node, false)
+	case *parse.PipeNode:
+		for i := 0; n != nil && i < len(n.Cmds); i++ {
+			instrumentCommand(n.Cmds[i], isTest && len(n.Decl) == 0 && i == len(n.Cmds)-1, i > 0)
 		}
 	}
 }
 
-func (in instrumenter) noteZero(at parse.Node) *parse.CommandNode {
-	cmd := call(zeroFunction, 1+strings.Count(in.text[:at.Position()], "\n"))
-	cmd.Args[1].(*parse.NumberNode).Pos = at.Position() // an error about the type of the result names the last operand
-	return cmd
+func instrumentBranch(b *parse.BranchNode, isTest bool) {
+	instrument(b.Pipe, isTest)
+	instrument(b.List, false)
+	instrument(b.ElseList, false)
 }
 
-func pipeOf(commands ...*parse.CommandNode) *parse.PipeNode { return &parse.PipeNode{Cmds: commands} }
-
-func call(function string, numbers ...int) *parse.CommandNode {
-	cmd := &parse.CommandNode{Args: []parse.Node{parse.NewIdentifier(function)}}
-	for _, n := range numbers {
-		cmd.Args = append(cmd.Args, &parse.NumberNode{IsInt: true, Int64: int64(n), Text: "..."})
+// instrumentCommand checks the operands of 'or' before the fallback, except in the idiom 'or (and TEST A) B'.
+func instrumentCommand(cmd *parse.CommandNode, isTest, isPiped bool) {
+	name, fallback := functionOf(cmd), cmd.Args[len(cmd.Args)-1]
+	replaces := name == "or" && !isTest && !slices.Contains([]string{"0", "false"}, fallback.String())
+	isConstant := slices.Contains([]parse.NodeType{parse.NodeBool, parse.NodeNumber, parse.NodeString}, fallback.Type())
+	for i, operand := range cmd.Args {
+		instrument(operand, name == "not" || isTest && (name == "and" || name == "or" || i == 0))
+		pipe, _ := operand.(*parse.PipeNode)
+		isIdiom := pipe != nil && functionOf(pipe.Cmds[len(pipe.Cmds)-1]) == "and"
+		if replaces && i > 0 && (isPiped || operand != fallback) && operand.Type() != parse.NodeNil && !isIdiom {
+			check := call(operand, orFunction, &parse.BoolNode{Pos: operand.Position(), True: isConstant})
+			cmd.Args[i] = &parse.PipeNode{Cmds: []*parse.CommandNode{{Args: []parse.Node{operand}}, check}}
+		}
 	}
-	return cmd
+}
+
+func functionOf(cmd *parse.CommandNode) string {
+	if function, ok := cmd.Args[0].(*parse.IdentifierNode); ok {
+		return function.Ident
+	}
+	return ""
+}
+
+// call returns a command whose errors name the line of a node.
+func call(at parse.Node, function string, operands ...parse.Node) *parse.CommandNode {
+	return &parse.CommandNode{Pos: at.Position(), Args: append([]parse.Node{parse.NewIdentifier(function)}, operands...)}
+}
+
+func action(cmd *parse.CommandNode) parse.Node {
+	return &parse.ActionNode{Pipe: &parse.PipeNode{Cmds: []*parse.CommandNode{cmd}}}
 }

@@ -32,21 +32,21 @@ func (n *node) Path() string { return path.Join(n.of.tree.Root(), n.name) }
 func (n *node) Name() string { return path.Base(n.Path()) }
 
 // Data returns the value.
-func (n *node) Data() string { return string(readTree(n.of, n.of.tree.Data, n.name)) }
+func (n *node) Data() string { return string(n.of.tree.Data(n.name)) }
 
 // String makes a template print a node as its value.
 func (n *node) String() string { return n.Data() }
 
 // Children returns the children, sorted by name.
 func (n *node) Children() (children []*node) {
-	for _, name := range readTree(n.of, n.of.tree.Children, n.name) {
+	for _, name := range n.of.tree.Children(n.name) {
 		children = append(children, n.at(name))
 	}
 	return children
 }
 
 // Has reports whether a node exists at a relative path.
-func (n *node) Has(name string) bool { return readTree(n.of, n.of.tree.Has, path.Join(n.name, name)) }
+func (n *node) Has(name string) bool { return n.of.tree.Has(path.Join(n.name, name)) }
 
 // Child returns the node at a relative path.
 func (n *node) Child(name string) (*node, error) {
