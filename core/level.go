@@ -25,6 +25,9 @@ const FeatureLevel = feature.Newest
 // LinksLevel is the feature level from which on every member serves Node.Link.
 const LinksLevel = int(feature.MemberLinks)
 
+// NATSGenerationsLevel is the feature level from which on every member can follow when a majority replaces the NATS cluster.
+const NATSGenerationsLevel = int(feature.NATSGenerations)
+
 // levelRaiser raises the feature level of the cluster.
 type levelRaiser struct {
 	log        log

@@ -40,14 +40,23 @@ func stories() []story {
 		{"one grows to three, which shrink to one", "add 1, ok, add 23, ok, remove 23, kill 23, ok, stop 1, start 1, ok", true},
 		{"two of three are restored", "add 123, ok, saved, kill 123, lose 123, start 12, replaced, ok, start 3, ok", true},
 		{"a member dies after two replacements", "add 123, ok, saved, kill 3, remove 3, add 4, ok, kill 2, remove 2, kill 1, add 5, replaced, ok, start 1, ok", true},
+		{"a team's stream alone lacks its quorum",
+			"add 123, team, ok, saved, stop 3, shrink 2, kill 1, leaderless 2, start 3, replaced 2, ok, start 1, ok", true},
 
+		{"the shared stream alone lacks its quorum",
+			"add 123, ok, saved, stop 3, shrink 0, kill 1, leaderless 0, start 3, replaced 0, ok, start 1, ok", false},
+		{"a stream waits for a member that is briefly away",
+			"add 123, ok, stop 3, shrink 1, kill 1, leaderless 1, start 3, elected, start 1, ok", false},
+		{"a stream waits for a member that another member reaches",
+			"add 123, ok, stop 3, shrink 1, stop 1, leaderless 1, part 12, start 13, outlast, part, ok", false},
+		{"a consumer loses its quorum before it has all replicas", "add 123, ok, pairs, kill 3, widen, moved, ok, start 3, ok", false},
 		{"three of five are restored, and a late member has kept its folder",
 			"add 12345, ok, saved, kill 12345, lose 1234, start 123, replaced, ok, start 45, ok", false},
 		{"the only member with data dies after two replacements",
 			"add 123, ok, saved, kill 123, remove 23, add 45, replaced, ok, start 1, ok, kill 4, remove 4, add 6, ok", false},
 		{"the first member dies while one grows to three", "add 1, ok, saved, announce 23, kill 1, start 23, replaced, ok, start 1, ok", false},
 		{"three of five miss each other at the first start", "part 345, add 12345, woken 345, part, ok, kill 12, ok", false},
-		{"a consumer with two replicas costs no stream", "add 123, ok, pairs, kill 3, outlast, ok, start 3, ok", false},
+		{"a consumer with two replicas costs no stream", "add 123, ok, pairs, kill 3, moved, ok, start 3, ok", false},
 		{"power cut, all start at once", "add 123, ok, sync 12, ok, sync 3, kill 123, revert 123, start 123, ok", false},
 		{"three shrink to one", "add 123, ok, remove 23, kill 23, ok, stop 1, start 1, ok", false},
 		{"a team comes right after a kill", "add 123, ok, kill 3, team, ok, start 3, ok", false},
@@ -137,7 +146,20 @@ func (f *fleet) play(step string) {
 	case "saved":
 		f.awaitChildren("durables", len(f.readers))
 	case "replaced":
-		f.eachReader(f.consumeSnapshot)
+		f.inStreams(digits, f.consumeSnapshot)
+	case "shrink":
+		f.inStreams(digits, f.shrink)
+	case "leaderless": // a leader would still add a replica that comes
+		f.inStreams(digits, func() { until(f.t, "the stream has no leader", func() bool { return f.streamGroup().Leader == "" }) })
+	case "elected":
+		f.await(func(ctx context.Context, js jetstream.JetStream) error {
+			_, err := js.CreateConsumer(ctx, "GROVE", jetstream.ConsumerConfig{Durable: "probe"})
+			return err
+		})
+	case "widen": // the last consumer of "pairs" asks for the replicas of its stream
+		f.changePair(jetstream.ConsumerConfig{Durable: f.pair})
+	case "moved":
+		f.awaitPair()
 	case "sync": // notes what a power cut will leave
 		each(func(id string) {
 			until(f.t, "a copy of the folder", func() bool { // fails if the server renames a file meanwhile
@@ -151,22 +173,6 @@ func (f *fleet) play(step string) {
 	default:
 		f.t.Fatalf("unknown step %q", step)
 	}
-}
-
-// addPairs adds consumers with two replicas, until n3 has a replica.
-func (f *fleet) addPairs() {
-	pairs := 0
-	f.await(func(ctx context.Context, js jetstream.JetStream) error {
-		pairs++
-		consumer, err := js.CreateConsumer(ctx, "GROVE", jetstream.ConsumerConfig{Durable: fmt.Sprint("pair", pairs), Replicas: 2})
-		if err != nil {
-			return err
-		}
-		if group := consumer.CachedInfo().Cluster; group.Leader != "n3" && (len(group.Replicas) == 0 || group.Replicas[0].Name != "n3") {
-			return errors.New("n3 has no replica")
-		}
-		return nil
-	})
 }
 
 // awaitChildren waits until a node through which the members coordinate has so many children.
@@ -254,6 +260,7 @@ type fleet struct {
 	dir          string
 	form         bool // the setting form
 	adapters     map[string]*adapter
+	pair         string         // the consumer with two replicas, of which n3 has one
 	written      int            // changes
 	readers      []*fleetReader // that of the shared stream comes first
 	*fleetReader                // as which the methods connect
@@ -382,6 +389,7 @@ func (f *fleet) setMember(id string, is bool) {
 func (f *fleet) start(id string) {
 	relay, err := NewRelay()
 	f.must(err)
+	relay.PermitReplacement(func() error { return nil })
 	relay.Start(func(_ context.Context, member string) (net.Conn, error) { return f.link(id, member) }, func() error { return nil })
 	f.mu.Lock()
 	f.relays[id] = relay

@@ -242,7 +242,8 @@ func (b *backend) startRelay() {
 	if b.relay == nil {
 		return
 	}
-	b.relay.Start(b.node.Link, func() error { return checkNATSLevel(b.node) })
+	b.relay.PermitReplacement(func() error { return checkNATSLevel(b.node, core.NATSGenerationsLevel) })
+	b.relay.Start(b.node.Link, func() error { return checkNATSLevel(b.node, core.LinksLevel) })
 	// The core waits for the relay's connections when it closes, so the relay must close first. Closing it twice is safe.
 	b.closeLater(relayName, b.relay)
 }

@@ -103,9 +103,9 @@ func (b *backend) natsConsumers(c *config.NATS) *natsconsumers.Client {
 
 // checkNATSLevel returns an error if the feature level is too low for a NATS cluster, whose data a member of an earlier
 // release could not read.
-func checkNATSLevel(node *core.Node) error {
-	if level := node.Level(); level < core.LinksLevel {
-		return fmt.Errorf("the cluster has feature level %d, and needs %d", level, core.LinksLevel)
+func checkNATSLevel(node *core.Node, needed int) error {
+	if level := node.Level(); level < needed {
+		return fmt.Errorf("the cluster has feature level %d, and needs %d", level, needed)
 	}
 	return nil
 }

@@ -107,6 +107,8 @@ const (
 const (
 	KeptConsumers Feature = 8 // an account with its own NATS stream still reaches its consumers on the shared stream
 
+	NATSGenerations Feature = 8 // a majority can replace the NATS cluster, which a member of an earlier release could not join
+
 	PasswordLogins Feature = 8 // the tokens that a password has created end with that password
 
 	EmptySpaceRoots Feature = 8 // the removal of a space deletes its root if that is empty and open

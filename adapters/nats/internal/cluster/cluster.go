@@ -25,6 +25,7 @@ type Cluster struct {
 	companion  companion
 	departures departures
 	unrouted   absence       // of a route to a running member that this server does not dial
+	banned     absence       // of a connected member from the meta group that this server leads
 	stuck      time.Duration // how long the meta group has lacked its voters; counts checks, so that a pause deletes nothing
 	host       sdk.Host
 	log        *slog.Logger
@@ -126,6 +127,12 @@ func (c *Cluster) followMembers(ctx context.Context, status sdk.Status) error {
 	}
 	if c.departures.handsOver(c.server, r, time.Now()) {
 		return nil
+	}
+	// A follower bans for five minutes the servers that it has known and its leader has not. A former leader bans none of them.
+	c.banned.note(r.leader != peerID(c.self) || len(c.connected(r.members))+1 >= len(c.Servers(ctx)), time.Now())
+	if len(r.former) == 0 && !c.banned.since.IsZero() && time.Since(c.banned.since) >= quietWait {
+		var reply server.ApiResponse
+		return c.systemRequest(ctx, server.JSApiLeaderStepDown, nil, &reply, &reply)
 	}
 	return c.removeFormerMembers(ctx, r, len(status.Members))
 }

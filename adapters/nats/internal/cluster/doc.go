@@ -20,6 +20,7 @@
 //   - From then on the [Cluster] gives each stream a replica on every member (replicas.go), and removes the servers of
 //     former members (peers.go). The last server that is left needs a second one to run (companion.go).
 //   - If a majority of the members lacks the data of the NATS cluster, it founds a new NATS cluster (generation.go).
+//     If only a stream or a consumer lacks its quorum, a member replaces that alone (quorum.go).
 //   - It replaces its own copies if they are broken (repair.go), and hands over before it stops or is removed (leave.go).
 //     Package failover hands the consumers over.
 //

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -58,16 +59,16 @@ func (m *Member) enterGeneration() (err error) {
 	return err
 }
 
-// abandon chooses the next generation, if a majority of the members has answered a roll call and can follow.
-func (m *Member) abandon(members int, zxid int64, all attendance) {
-	if able := slices.DeleteFunc(slices.Clone(all), func(p presence) bool { return !p.Generations }); len(able) > members/2 {
+// abandon chooses the next generation, if a majority of the members has answered and the feature level permits it.
+func (m *Member) abandon(ctx context.Context, members int, zxid int64, all attendance) {
+	if len(all) > members/2 && relay.MayAbandon(ctx, m.config.Relay) == nil {
 		m.config.Log.Warn("the NATS streams are replaced, because absent members have their data: durable consumers get a gap and a snapshot")
 		m.generation.hear(max(zxid, m.generation.own+1))
 	}
 }
 
 // abandonIfStuck abandons the NATS cluster if its meta group has lacked its voters for abandonTimeout. The group of a stream
-// or a consumer does not count, because it must not cost the other clients their streams.
+// or a consumer has its own remedy (quorum.go), because it must not cost the other clients their streams.
 func (m *Member) abandonIfStuck(ctx context.Context, c *Cluster, status sdk.Status) {
 	switch {
 	case !c.lacksMetaVoters(ctx, status):
@@ -75,7 +76,7 @@ func (m *Member) abandonIfStuck(ctx context.Context, c *Cluster, status sdk.Stat
 	case c.stuck < abandonTimeout:
 		c.stuck += checkInterval
 	default:
-		m.abandon(len(status.Members), status.Zxid, c.callRoll(ctx))
+		m.abandon(ctx, len(status.Members), status.Zxid, c.callRoll(ctx))
 	}
 }
 

@@ -214,7 +214,7 @@ func (m *Member) Watch(ctx context.Context, c *Cluster, stall embedded.StallDete
 		running.Go(func() {
 			cancel(everyCheck(watched, func(now time.Time) error { return m.check(watched, c, &stall, now) }))
 		})
-		running.Go(func() { cancel(c.upkeep(watched, &m.repairs)) })
+		running.Go(func() { cancel(c.upkeep(watched, &m.repairs, m.config.Server.StoreDir)) })
 		running.Go(func() { m.announceCluster(watched, c) })
 	}
 	return watched, func() { cancel(nil); running.Wait() }

@@ -214,6 +214,9 @@ func (p *provider) ensureStream(ctx context.Context) error {
 	case err == nil && restore.Complete(stream.CachedInfo()):
 		p.config.Activator.StandIn(false)
 		return nil
+	case errors.Is(err, context.DeadlineExceeded) && len(connected) < len(others): // another member may replace it
+		p.config.NoteLoss()
+		fallthrough
 	case err != nil && !errors.Is(err, jetstream.ErrStreamNotFound):
 		return waiting{fmt.Errorf("stream %s: %w", p.Stream, err)}
 	}

@@ -56,7 +56,7 @@ type presence struct {
 	Direct bool             `json:"direct"` // it publishes without that stream, or is about to
 	Sent   message.Position `json:"sent"`   // see Activator.Sent
 
-	Generations bool `json:"generations"` // it can follow the others into a new generation; releases up to 0.9.0 cannot
+	Reaches []string `json:"reaches"` // the members to which its server has a route; releases up to 0.9.0 name none
 }
 
 // roll lets the members tell each other how far they are. It uses the routes and not the tree, which gives no session during
@@ -144,7 +144,7 @@ func (r *roll) presence(ctx context.Context) presence {
 	r.mu.Lock()
 	p := r.self
 	r.mu.Unlock()
-	p.Floor, p.Login, p.Generations = floor, r.activator.FirstLogin(), true
+	p.Floor, p.Login = floor, r.activator.FirstLogin()
 	p.Rests, p.Sent = r.activator.StreamRests(), r.activator.Sent() // last, so that it is final if the member has stopped publishing
 	return p
 }

@@ -29,9 +29,9 @@ func everyCheck(ctx context.Context, check func(now time.Time) error) error {
 	}
 }
 
-// upkeep runs the failover and the inspector of a server, each in a goroutine because the inspector waits for answers. It
-// returns when ctx ends, or with the broken copies that it has scheduled in r.
-func (c *Cluster) upkeep(ctx context.Context, r *repairs) error {
+// upkeep runs the failover, watchQuorums and the inspector of a server, each in a goroutine because they wait for answers.
+// It returns when ctx ends, or with the broken copies that it has scheduled in r.
+func (c *Cluster) upkeep(ctx context.Context, r *repairs, storeDir string) error {
 	conn, err := c.server.ConnectAsPublisher(nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.ReconnectWait(retryDelay))
 	if err != nil {
 		return err
@@ -46,6 +46,7 @@ func (c *Cluster) upkeep(ctx context.Context, r *repairs) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	running.Go(func() { c.watchConsumers(ctx) })
+	running.Go(func() { c.watchQuorums(ctx, js, storeDir) })
 	all := &inspectors{shared: &inspector{cluster: c, account: server.DEFAULT_GLOBAL_ACCOUNT, js: js}}
 	return everyCheck(ctx, func(now time.Time) (reasons error) {
 		broken, err := all.check(ctx, r.requiredChecks(now))

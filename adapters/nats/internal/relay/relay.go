@@ -15,6 +15,10 @@ import (
 
 // Relay connects the adapter of this member to its server, and to the adapters of the other members.
 type Relay struct {
+	// MayAbandon returns why the members cannot replace their NATS cluster, or nil. Without it they never do.
+	// Set it before Start.
+	MayAbandon func() error
+
 	listener  net.Listener
 	secret    string
 	greetings greetings
@@ -41,10 +45,11 @@ const (
 const (
 	maxLine = 256 // the bytes of a first line
 
-	requestDial = "dial "
-	requestWait = "wait"
-	requestForm = "form"
-	answerReady = "ready"
+	requestDial    = "dial "
+	requestWait    = "wait"
+	requestForm    = "form"
+	requestAbandon = "abandon"
+	answerReady    = "ready"
 )
 
 // New returns a relay that accepts connections after Start.
@@ -156,9 +161,9 @@ func (r *Relay) handle(conn net.Conn, link func(ctx context.Context, member stri
 		return
 	}
 	defer conn.Close()
-	if request == requestForm {
+	if may := map[string]func() error{requestForm: mayForm, requestAbandon: r.MayAbandon}[request]; may != nil {
 		answer := answerReady
-		if err := mayForm(); err != nil {
+		if err := may(); err != nil {
 			answer = oneLine(err)
 		}
 		_, _ = fmt.Fprintln(conn, answer) // the adapter may have gone

@@ -68,6 +68,8 @@ func importable(path, name string) bool {
 var addedNames = map[string]string{
 	"adapters/http.ExportOptions.NodeByNode": "the program implements the export",
 
+	"adapters/nats.Relay.PermitReplacement": "the server, in another folder, tells its relay of the feature level",
+
 	"core/replica.SecondCluster":                    "a value of Trouble, like the released values",
 	"core/replica/membership.Node.HasSecondCluster": "the watchdog of core/replica reports that trouble",
 	"core/replica/membership.SecondClusterText":     "that trouble and a refused start have the same text",
