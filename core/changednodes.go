@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/grove-coordination/grove/core/internal/control"
@@ -23,11 +24,20 @@ type (
 	ChangedReply = control.ChangedReply
 	// ChangedNode is an element of a ChangedReply.
 	ChangedNode = control.ChangedNode
+	// ChangedTransaction is an element of a ChangedReply.
+	ChangedTransaction = control.ChangedTransaction
+)
+
+// A ChangedReply has at most MaxListed transactions. It names at most maxNamed changes of each, with maxNamedBytes of paths.
+const (
+	MaxListed     = 100
+	maxNamed      = 100
+	maxNamedBytes = 8 << 10
 )
 
 var (
 	errBeforeChangeLog = errors.New("the change log of this member does not reach back that far")
-	errNoWriter        = errors.New("this login needs the permissions to read and to write there")
+	errNoReader        = errors.New("this login needs the permission to read there")
 	errHiddenNodes     = errors.New("this login may not read all nodes of the subtree")
 	errTooManyChanged  = fmt.Errorf("more than %d nodes have changed, or their paths exceed %d MiB; choose a smaller subtree",
 		sdk.MaxTransactionNodes, sdk.MaxTransactionPaths>>20)
@@ -62,7 +72,8 @@ func (n *Node) listChanged(ctx context.Context, by sdk.Operator, request Changed
 	return c.reply
 }
 
-// authorize fails unless the client may read and write the root. It returns the party in whose queue the search waits.
+// authorize fails unless the client may read the root. It returns the party in whose queue the search waits. All clients
+// that may not write there share one queue, so that they cannot hold up a rollback for long.
 func (c *changedNodes) authorize() (party string, err error) {
 	root := c.request.Path
 	if sdk.ValidatePath(root) != nil || root == "/" || watchext.IsSystem(root) {
@@ -71,14 +82,15 @@ func (c *changedNodes) authorize() (party string, err error) {
 	c.node.store.View(func(s *fsm.State) {
 		_, acl, _, _ := s.Tree.Get(tree.NearestNode(s.Tree, root))
 		switch {
-		case !s.Accounts.Permits(acl, c.who, root, sdk.PermRead),
-			!s.Accounts.Permits(acl, c.who, root, sdk.PermWrite|sdk.PermCreate|sdk.PermDelete):
-			err = errNoWriter
+		case !s.Accounts.Permits(acl, c.who, root, sdk.PermRead):
+			err = errNoReader
 		case len(s.Accounts.Closed(c.who, root, sdk.PermRead)) > 0:
 			err = errHiddenNodes
 		}
 		party = "user " + access.UserOf(c.who)
-		if space := s.Accounts.SpaceOf(root); space != nil {
+		if !s.Accounts.Permits(acl, c.who, root, sdk.PermWrite|sdk.PermCreate|sdk.PermDelete) {
+			party = "readers"
+		} else if space := s.Accounts.SpaceOf(root); space != nil {
 			party = "space " + space.Name
 		}
 	})
@@ -87,10 +99,16 @@ func (c *changedNodes) authorize() (party string, err error) {
 
 func (c *changedNodes) collect(ctx context.Context) error {
 	c.node.store.View(c.locate)
-	if c.reply.After > c.reply.Until {
+	if max(c.reply.After, c.request.Until) > c.reply.Until {
 		return errors.New("the cluster has not reached this zxid")
 	}
-	if err := c.search(ctx); err != nil {
+	if until := c.request.Until; until > 0 {
+		c.reply.Until, c.last = until, min(c.last, until)
+	}
+	if c.request.Transactions > 0 {
+		return c.listTransactions(ctx)
+	}
+	if err := c.search(ctx, c.add); err != nil {
 		return err
 	}
 	for _, node := range c.byPath {
@@ -110,15 +128,68 @@ func (c *changedNodes) locate(s *fsm.State) {
 	}
 }
 
+// listTransactions searches backwards in growing steps, so that recent transactions cost little however long the change log
+// is.
+func (c *changedNodes) listTransactions(ctx context.Context) error {
+	limit := min(c.request.Transactions, MaxListed)
+	var floor int64
+	c.node.store.View(func(s *fsm.State) { floor = c.node.feeds.files.Floor(s) })
+	var found []ChangedTransaction
+	for step := int64(1024); c.last > floor && len(found) <= limit; step = 8 * min(step, 1<<59) {
+		c.reply.After, c.reply.Transactions = max(floor, c.last-step), nil
+		err := c.search(ctx, c.addTransaction)
+		if compacted, ok := errors.AsType[*sdk.CompactedError](err); ok && compacted.Floor > floor {
+			floor = compacted.Floor
+			continue
+		} else if err != nil {
+			return err
+		}
+		found, c.last = append(c.reply.Transactions, found...), c.reply.After
+	}
+	c.reply.Transactions, c.reply.More = found[max(len(found)-limit, 0):], len(found) > limit
+	return nil
+}
+
+// addTransaction lists the changes of a transaction that the feed would show to the client. The caller holds the state.
+func (c *changedNodes) addTransaction(s *fsm.State, t sdk.Transaction, aclOf aclFinder) error {
+	all, toUndo := c.count(t.Changes)
+	if all == 0 || t.Zxid > c.last {
+		return nil
+	}
+	if !s.KeepReadable(&t, c.who, "", aclOf) {
+		t.Changes = nil
+	}
+	if _, readable := c.count(t.Changes); readable < toUndo {
+		c.reply.Hidden = true
+	}
+	listed, bytes := ChangedTransaction{Zxid: t.Zxid, Time: t.Time, Changes: []control.NodeChange{}}, 0
+	for i := range t.Changes {
+		change := &t.Changes[i]
+		if change.Owner != 0 || !sdk.Below(change.Path, c.request.Path) {
+			continue
+		}
+		bytes += len(change.Path)
+		if bytes > maxNamedBytes || len(listed.Changes) == maxNamed {
+			listed.Omitted++
+		} else {
+			listed.Changes = append(listed.Changes, control.NodeChange{Kind: change.Kind.String(), Path: strings.Clone(change.Path)})
+		}
+	}
+	if list := c.reply.Transactions; bytes > 0 {
+		c.reply.Transactions = append(list[max(len(list)-MaxListed, 0):], listed)
+	}
+	return nil
+}
+
 // search reads the change log, and passes each transaction to add.
-func (c *changedNodes) search(ctx context.Context) error {
+func (c *changedNodes) search(ctx context.Context, add func(*fsm.State, sdk.Transaction, aclFinder) error) error {
 	follower, err := c.node.follow(nil, sdk.Following{From: c.reply.After, Details: true}) // the details include the ACLs
 	if err != nil {
 		return err
 	}
 	defer follower.Close()
 	reader := follower.(*feedReader)
-	reader.inspect = c.add
+	reader.inspect = add
 	for batch := make([]sdk.Transaction, 256); reader.last < c.last; {
 		if _, err := reader.Next(ctx, batch); err != nil {
 			return err

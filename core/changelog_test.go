@@ -629,15 +629,15 @@ func TestChangedNodesRevealsNoPrivateChange(t *testing.T) {
 	})
 }
 
-func TestChangedNodesRefusesAReaderBeforeItsTurn(t *testing.T) {
+func TestChangedNodesRefusesAStrangerBeforeItsTurn(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := openTeams(t)
 		w.root.must(create("/p", ""))
 		w.root.must(create("/open", ""))
-		w.root.must(setACLOf("/p", sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Anyone}))
+		w.root.must(setACLOf("/p", sdk.ACL{Perms: sdk.PermWrite, Identity: sdk.Anyone}))
 		w.node.feeds.searches.running <- struct{}{}
 		for _, path := range []string{"/p", "/p/missing", "/apps/red"} {
-			w.as("").changedIs(ChangedRequest{Path: path, Time: 1}, tellsOnly(errNoWriter))
+			w.as("").changedIs(ChangedRequest{Path: path, Time: 1}, tellsOnly(errNoReader))
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

@@ -32,7 +32,7 @@ def copies(page: Page, api: Api) -> None:
     page.sees(".preview .deleted", "-changed")
     api.set("/twin", "changed again")
     page.click("Copy", "dialog")
-    page.sees("dialog .error", "have changed since the preview, so nothing is written")
+    page.sees("dialog .error", "the plan has changed since its dry run: /twin has other data")
     page.sees(".preview .deleted", "-changed again")
     page.picture("overwrite")
     assert api.data("/twin") == "changed again"

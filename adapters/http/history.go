@@ -18,7 +18,7 @@ func (h histories) routes() []route {
 	return []route{
 		{"GET /v1/history", "path", plain, onPath(h.getHistory)},
 		{"GET /v1/version", "path version number", plain, onPath(h.getVersion)},
-		{"GET /v1/diff", "path from to", plain, onPath(h.getDiff)},
+		{"GET /v1/diff", "path from to numbers", plain, onPath(h.getDiff)},
 		{"POST /v1/rollback", "", plain, withBody(h.rollBack)},
 	}
 }
@@ -39,6 +39,9 @@ func historyFailure(err error, path string) error {
 	}
 	if missing, ok := errors.AsType[*history.NoVersionError](err); ok {
 		return &failure{http.StatusNotFound, "NoVersion", missing.Error()}
+	}
+	if twice, ok := errors.AsType[*history.AmbiguousVersionError](err); ok {
+		return &failure{http.StatusConflict, "AmbiguousVersion", twice.Error()}
 	}
 	if hidden, ok := errors.AsType[*history.HiddenReaderError](err); ok {
 		return &failure{http.StatusForbidden, "NoAuth", hidden.Error()}
@@ -96,7 +99,7 @@ func (h histories) getVersion(c *call, path string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if version == sdk.AnyVersion {
+	if version == sdk.AnyVersion && !c.query.Has("number") {
 		return nil, bad("the parameter version is missing: a number such as 3")
 	}
 	number, err := c.query.number("number", -1, 0, math.MaxInt)
@@ -127,7 +130,16 @@ func (h histories) getDiff(c *call, path string) (any, error) {
 			return nil, err
 		}
 	}
-	compared, err := history.Compare(c.ctx, historyClient{c}, path, numbers[0], numbers[1])
+	byNumbers, err := c.query.flag("numbers")
+	if err != nil {
+		return nil, err
+	}
+	var compared history.Comparison
+	if byNumbers {
+		compared, err = history.CompareAt(c.ctx, historyClient{c}, path, int(numbers[0]), int(numbers[1]))
+	} else {
+		compared, err = history.Compare(c.ctx, historyClient{c}, path, numbers[0], numbers[1])
+	}
 	if err != nil {
 		return nil, historyFailure(err, path)
 	}
@@ -168,7 +180,10 @@ func (h histories) rollBack(c *call, r *restoring) (any, error) {
 	if err := validPath(r.Path); err != nil {
 		return nil, err
 	}
-	if r.To == nil || *r.To == sdk.AnyVersion {
+	if r.To == nil {
+		r.To = new(sdk.AnyVersion)
+	}
+	if *r.To == sdk.AnyVersion && r.Number == nil {
 		return nil, bad("to is missing: the version to restore, such as 3")
 	}
 	number := -1

@@ -85,7 +85,9 @@ func TestVersionsOfAnEarlierNode(t *testing.T) {
 		a.ask("GET", "/v1/history?path=/h", "", &h)
 		first, deleted := jsonNumber(h.Changes[0].Number), jsonNumber(h.Changes[1].Number)
 
-		a.says("GET", "/v1/version?path=/h&version=0", "", "second")
+		a.fails("GET", "/v1/version?path=/h&version=0", "", 409, "AmbiguousVersion")
+		a.says("GET", "/v1/version?path=/h&number="+first, "", "first")
+		a.says("GET", "/v1/diff?path=/h&numbers=true&from="+first+"&to="+jsonNumber(h.Changes[2].Number), "", "-first", "+second")
 		a.says("GET", "/v1/version?path=/h&version=0&number="+first, "", "first")
 		a.fails("GET", "/v1/version?path=/h&version=1&number="+first, "", 404, "NoVersion")
 		a.fails("POST", "/v1/rollback", `{"path":"/h","to":0,"number":`+deleted+`}`, 404, "NoVersion")

@@ -12,11 +12,15 @@ import (
 // MaxFile limits the bytes of a file that the API exports or imports.
 const MaxFile = 4 << 20
 
-// Subtrees reads and writes subtrees as 'grove export' and 'grove import' do.
+// Subtrees reads and writes subtrees as the commands export, import, cp, history, diff and rollback do.
 type Subtrees interface {
 	Export(ctx context.Context, c Caller, options ExportOptions) (*Exported, error)
 	Import(ctx context.Context, c Caller, file []byte, options WriteOptions) (*Plan, error)
 	Copy(ctx context.Context, c Caller, from, to string, options WriteOptions) (*Plan, error)
+
+	Transactions(ctx context.Context, c Caller, path string, until int64, limit int) (*Transactions, error)
+	Transaction(ctx context.Context, c Caller, path string, zxid int64) ([]Step, error)
+	Revert(ctx context.Context, c Caller, wanted *Reverting) (*Plan, error)
 }
 
 // ExportOptions say what an export contains.
@@ -39,31 +43,38 @@ type Exported struct {
 // WriteOptions say how an import or a copy writes.
 type WriteOptions struct {
 	Overwrite bool `json:"overwrite"` // otherwise nothing is written if one of the nodes exists
-	DryRun    bool `json:"dry_run"`   // the server judges the steps, and changes nothing
+	Delete    bool `json:"-"`         // a copy deletes the nodes that its source lacks
+	PlanOptions
+}
 
+// PlanOptions apply to every request that writes a Plan.
+type PlanOptions struct {
+	DryRun          bool `json:"dry_run"`           // the server judges the steps, and changes nothing
 	AllowNewReaders bool `json:"allow_new_readers"` // otherwise nothing is written if data leaves its space, or gets new readers
 
 	Fingerprint *string `json:"fingerprint"` // of a dry run: the server refuses a plan with another one
 }
 
-// Plan is the answer to an import or a copy: what it has done, or would do.
+// Plan is the answer to an import, a copy or a revert: what it has done, or would do.
 type Plan struct {
 	Steps    []Step   `json:"steps"`
 	Warnings []string `json:"warnings,omitempty"`
 	Problem  string   `json:"problem,omitempty"` // of a dry run: why the real run would fail
 
-	Fingerprint string `json:"fingerprint"` // of the steps, with their data and the versions that they overwrite
+	Fingerprint string `json:"fingerprint"` // the ID of the plan, as the commands print it
 }
 
 // Step is one change of a Plan.
 type Step struct {
-	Do   string `json:"do"` // create, set, replace, acl or counter
+	Do   string `json:"do"` // create, set, replace, delete, acl or counter
 	Path string `json:"path"`
 	Note string `json:"note,omitempty"` // what changes, if Before and After do not show it
 
 	// A dry run has the data that the step overwrites and the data that it writes, if both are text and not too long.
 	Before *string `json:"before,omitempty"`
 	After  *string `json:"after,omitempty"`
+
+	Diff string `json:"diff,omitempty"` // of a past transaction, in the unified format
 }
 
 // subtrees exports, imports and copies subtrees.
@@ -74,6 +85,9 @@ func (s subtrees) routes() []route {
 		{"GET /v1/export", "path format without_acl node_by_node", working, onPath(s.exportTree)},
 		{"POST /v1/import", "", working, s.importTree},
 		{"POST /v1/copy", "", working, withBody(s.copyTree)},
+		{"GET /v1/transactions", "path before limit", working, onPath(s.listTransactions)},
+		{"GET /v1/transaction", "path zxid", working, onPath(s.getTransaction)},
+		{"POST /v1/revert", "", working, withBody(s.revert)},
 	}
 }
 
@@ -120,8 +134,9 @@ func (s subtrees) importTree(c *call) (any, error) {
 
 // copying is the body of a request for a copy.
 type copying struct {
-	From string `json:"from"`
-	To   string `json:"to"`
+	From   string `json:"from"`
+	To     string `json:"to"`
+	Delete bool   `json:"delete"`
 	WriteOptions
 }
 
@@ -134,6 +149,7 @@ func (s subtrees) copyTree(c *call, wanted *copying) (any, error) {
 	if wanted.From == wanted.To {
 		return nil, bad("%s cannot be copied onto itself", wanted.From)
 	}
+	wanted.WriteOptions.Delete = wanted.Delete
 	return s.subtreeTask(c, wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {
 		return s.work.Copy(ctx, caller, wanted.From, wanted.To, wanted.WriteOptions)
 	})

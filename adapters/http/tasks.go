@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -17,13 +18,19 @@ type Caller interface {
 	Do(ctx context.Context, op sdk.Op) (sdk.Result, error)
 	// Credentials returns the login of the scheme digest that the request has sent, if any.
 	Credentials() []client.Credential
+	// LastZxid returns the zxid of the last reply.
+	LastZxid() int64
 }
 
 // taskCaller implements Caller with the session of a request.
 type taskCaller struct {
 	call      *call
 	keepsData bool // the task keeps the data that it reads, and not only the names
+	zxid      *atomic.Int64
 }
+
+// LastZxid implements Caller.
+func (t taskCaller) LastZxid() int64 { return t.zxid.Load() }
 
 // Do implements Caller.
 func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
@@ -35,6 +42,9 @@ func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 		t.call.warnings.add(&m)
 		return err
 	})
+	if m.Zxid != 0 {
+		t.zxid.Store(m.Zxid)
+	}
 	if err == nil && !op.Kind.Writes() {
 		err = t.pay(ctx, op.Path, &m.Result)
 	}
@@ -46,7 +56,7 @@ func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 	case err != nil:
 		return m.Result, err
 	case isTooLarge(m.Result.Refusal):
-		return sdk.Result{}, errTooLarge(m.Result.Refusal.Reason)
+		return m.Result, errTooLarge(m.Result.Refusal.Reason)
 	case m.Code != sdk.OK && m.Result.Refusal != nil:
 		return m.Result, m.Result.Refusal
 	case m.Code == sdk.CodeSystemError:
@@ -94,6 +104,7 @@ type taskFunc func(context.Context, Caller) (any, error)
 // Only a task that reads gets the shorter timeout, because one that writes would end half done.
 func runTask(caller taskCaller, onlyReads bool, work taskFunc) (any, error) {
 	ctx := caller.call.ctx
+	caller.zxid = new(atomic.Int64)
 	if onlyReads {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, readingTaskTimeout, errSlowTask)

@@ -38,7 +38,20 @@ func (f tasks) Import(ctx context.Context, c http.Caller, file []byte, o http.Wr
 }
 
 func (f tasks) Copy(ctx context.Context, c http.Caller, from, to string, o http.WriteOptions) (*http.Plan, error) {
-	return somePlan, f.note(ctx, c, "copy", from, to, o.Overwrite, o.DryRun, *o.Fingerprint)
+	return somePlan, f.note(ctx, c, "copy", from, to, o.Overwrite, o.Delete, o.DryRun, *o.Fingerprint)
+}
+
+func (f tasks) Transactions(ctx context.Context, c http.Caller, path string, until int64, limit int) (*http.Transactions, error) {
+	listed := []http.Transaction{{Who: []string{"sasl:ann"}, Changes: []http.NodeChange{{Kind: "changed", Path: path}}, Omitted: 1}}
+	return &http.Transactions{Transactions: listed}, f.note(ctx, c, "transactions", path, until, limit)
+}
+
+func (f tasks) Transaction(ctx context.Context, c http.Caller, path string, zxid int64) ([]http.Step, error) {
+	return []http.Step{{Do: "delete", Path: path, Diff: "-a"}}, f.note(ctx, c, "transaction", path, zxid)
+}
+
+func (f tasks) Revert(ctx context.Context, c http.Caller, r *http.Reverting) (*http.Plan, error) {
+	return somePlan, f.note(ctx, c, "revert", r.Path, r.Zxid, r.To, r.DryRun)
 }
 
 func (f tasks) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial, error) {
@@ -68,7 +81,10 @@ func TestTasks(t *testing.T) {
 		for _, test := range [][4]string{
 			{"GET", "/v1/export?path=/a&format=json&without_acl=true&node_by_node=true", "", "export {/a true true true}"},
 			{"POST", "/v1/import", `{"data":"[]","dry_run":true}`, "import [] false true"},
-			{"POST", "/v1/copy", `{"from":"/a","to":"/b","overwrite":true,"fingerprint":"f"}`, "copy /a /b true false f"},
+			{"POST", "/v1/copy", `{"from":"/a","to":"/b","overwrite":true,"delete":true,"fingerprint":"f"}`, "copy /a /b true true false f"},
+			{"GET", "/v1/transactions?path=/a&before=0x10", "", "transactions /a 15 20"},
+			{"GET", "/v1/transaction?path=/a&zxid=9", "", "transaction /a 9"},
+			{"POST", "/v1/revert", `{"path":"/a","zxid":9,"to":7,"dry_run":true}`, "revert /a 9 7 true"},
 			{"POST", "/v1/validators/try", `{"paths":["/a"],"cel":"true"}`, "try [/a] true"},
 			{"POST", "/v1/validators", `{"name":"r","paths":["/a"],"schema":"{}"}`, "install r {}"},
 			{"PUT", "/v1/validators", `{"name":"r","paths":["/a"],"cel":"false"}`, "rewrite r false"},
@@ -90,6 +106,7 @@ func TestTasks(t *testing.T) {
 		}
 		for _, test := range [][3]string{
 			{"GET", "/v1/export?path=/a&format=xml"}, {"POST", "/v1/import", `{}`}, {"POST", "/v1/copy", `{"from":"/a","to":"/a"}`},
+			{"GET", "/v1/transaction?path=/a"}, {"GET", "/v1/transactions?path=/a&limit=101"}, {"POST", "/v1/revert", `{"path":"/a"}`},
 			{"POST", "/v1/copy", `{"from":"/a","to":"b"}`}, {"PUT", "/v1/validators", `{"name":"r","mode":"on"}`},
 			{"PUT", "/v1/validators", `{"name":"r","mode":"off","cel":"true"}`}, {"POST", "/v1/validators", `{"name":"r","mode":"enforce"}`},
 		} {

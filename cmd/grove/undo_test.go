@@ -49,7 +49,7 @@ func TestPipelineUndoesItsImport(t *testing.T) {
 		c.as("bob", "create", "/zebra/later")
 
 		_, stderr, status := runGrove(t, append(c.login("bob"), strings.Fields(undo[2])...)...)
-		if status != 1 || !strings.Contains(stderr, "needs the permissions to read and to write") || strings.Contains(stderr, "typo") {
+		if status != 1 || !strings.Contains(stderr, "needs the permission to read") || strings.Contains(stderr, "typo") {
 			t.Errorf("another team: status %d, %s", status, stderr)
 		}
 		c.must(strings.Fields(undo[1] + " " + undo[2]))
@@ -133,6 +133,8 @@ var rollbackCases = []rollbackCase{
 	{name: "odd name", path: "/a.b %2F 中", nodes: `/a.b %2F 中 "old" v0 open`,
 		prepare: func(s *subtree) { s.create("/a.b %2F 中", oldData).delete("/a.b %2F 中") }},
 	{name: "created again", nodes: `/n "old" v2 open`,
+		prepare: func(s *subtree) { s.create("/n", oldData).delete("/n").create("/n", oldData).set("/n") }},
+	{name: "created again with other data", nodes: `/n "new" v1 open`, reason: "have version 0; choose one of the numbers 0 2",
 		prepare: func(s *subtree) { s.create("/n", []byte("first")).delete("/n").create("/n", oldData).set("/n") }},
 	{name: "no history", reason: "the history is on, but keeps no change of this node", prepare: func(*subtree) {}},
 	{name: "version no longer kept", reason: "does not have version 0; it has: 1 2 3 4 5", nodes: `/n "new" v5 open`,

@@ -7,6 +7,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/rogpeppe/go-internal/diff"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // Comparison says how two versions of a node's data differ.
@@ -19,18 +21,27 @@ type Comparison struct {
 
 // Compare reads two versions of a node, as [Version] does, and compares their data.
 func Compare(ctx context.Context, c Client, path string, from, to int32) (Comparison, error) {
-	a, err := Version(ctx, c, path, from)
+	return compare(path, func(side int) (Change, error) { return Version(ctx, c, path, []int32{from, to}[side]) })
+}
+
+// CompareAt is [Compare] for the changes with two values of [Change.Number].
+func CompareAt(ctx context.Context, c Client, path string, from, to int) (Comparison, error) {
+	return compare(path, func(side int) (Change, error) { return VersionAt(ctx, c, path, sdk.AnyVersion, []int{from, to}[side]) })
+}
+
+func compare(path string, read func(side int) (Change, error)) (Comparison, error) {
+	a, err := read(0)
 	if err != nil {
 		return Comparison{}, err
 	}
-	b, err := Version(ctx, c, path, to)
+	b, err := read(1)
 	if err != nil {
 		return Comparison{}, err
 	}
 	result := Comparison{From: a, To: b, Equal: bytes.Equal(a.Data, b.Data), Text: isText(a.Data) && isText(b.Data)}
 	if result.Text {
 		label := func(version int32) string { return fmt.Sprintf("%s version %d", path, version) }
-		result.Diff = string(diff.Diff(label(from), a.Data, label(to), b.Data))
+		result.Diff = string(diff.Diff(label(a.Version), a.Data, label(b.Version), b.Data))
 	}
 	return result, nil
 }

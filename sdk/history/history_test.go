@@ -128,10 +128,17 @@ func TestChangesAndVersions(t *testing.T) {
 
 		alice.create(path, []byte("again"))
 		alice.set(path, []byte("now"))
-		for version, want := range []string{"again", "now", "a\nb"} {
-			if c, err := history.Version(t.Context(), alice, path, int32(version)); err != nil || string(c.Data) != want {
-				t.Errorf("version %d: %q, %v", version, c.Data, err)
+		if c, err := history.Version(t.Context(), alice, path, 2); err != nil || string(c.Data) != "a\nb" {
+			t.Errorf("version 2: %q, %v", c.Data, err)
+		}
+		for version, numbers := range [][]int{{0, 4}, {1, 5}} {
+			_, err := history.Version(t.Context(), alice, path, int32(version))
+			if twice, ok := errors.AsType[*history.AmbiguousVersionError](err); !ok || !slices.Equal(twice.Numbers, numbers) {
+				t.Errorf("version %d: %v", version, err)
 			}
+		}
+		if c, err := history.VersionAt(t.Context(), alice, path, sdk.AnyVersion, 4); err != nil || string(c.Data) != "again" {
+			t.Errorf("number 4: %q, %v", c.Data, err)
 		}
 		_, err = history.Version(t.Context(), alice, path, 3)
 		if missing, ok := errors.AsType[*history.NoVersionError](err); !ok || !strings.HasSuffix(missing.Error(), "it has: 0 1 2 0 1") {

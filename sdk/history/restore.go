@@ -67,7 +67,7 @@ func (e NewReadersError) Error() string { return string(e) }
 // its own history by the same rule, or else the ACL of the restored node. If the client cannot give it that ACL, it
 // gets that of the node above. Parents that Restore has created stay if a later step fails.
 func Restore(ctx context.Context, c Client, path string, version int32) (Restored, error) {
-	return RestoreAt(ctx, c, path, version, latest)
+	return RestoreAt(ctx, c, path, version, anyNumber)
 }
 
 // RestoreAt is [Restore] for the version that [VersionAt] finds.
@@ -75,7 +75,7 @@ func RestoreAt(ctx context.Context, c Client, path string, version int32, number
 	return restore(ctx, c, path, version, number, false)
 }
 
-// RestoreForNewReaders is [RestoreAt], except that it accepts new readers. The number -1 means the latest such version.
+// RestoreForNewReaders is [RestoreAt], except that it accepts new readers. With the number -1, the version alone counts.
 func RestoreForNewReaders(ctx context.Context, c Client, path string, version int32, number int) (Restored, error) {
 	return restore(ctx, c, path, version, number, true)
 }

@@ -44,7 +44,7 @@ export async function history(path, present, restore) {
       ago(change.time), change.kind, data ? nameOf(change) : "", userNames(change.who).join(" ") || "–", change.from ?? "–", data ? bytes(change.size) : "",
       element("span", { class: "buttons" },
         before && before.version === previous(change.version) && button("Changes", () => compare(named(before), named(change))),
-        past && present !== undefined && button("Compare with now", () => compare(named(change), { version: present, name: present })),
+        past && present !== undefined && button("Compare with now", () => compare(named(change), { version: present, number: versions[0].version === present ? versions[0].number : undefined, name: present })),
         past && restore && button("Restore", () => restore(named(change)))),
     ];
   });

@@ -120,7 +120,7 @@ function planAndWrite(dialog, verb, send) {
 export async function copyTree(from) {
   const dialog = new Dialog(`Copy ${from}`, "Preview", [
     field("New path", "to", { required: true, autofocus: true, value: `${from}-copy` }), writeOptions(),
-    say("quiet", "The copies get the data and the permissions of their originals."),
+    say("quiet", "New nodes get the data and the permissions of their originals. Nodes that exist get only the data."),
   ], { wide: true });
   const to = () => dialog.field("to").value;
   const send = (options) => api.post("copy", { from, to: to(), ...options });

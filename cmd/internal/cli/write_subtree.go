@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -26,11 +27,23 @@ func AddAllowNewReaders(cmd *cobra.Command, allowed *bool, form string) {
 	cmd.Flags().BoolVar(allowed, "allow-new-readers", false, form+"write the data even if it leaves its space, or gets an ACL with new readers")
 }
 
+// AddPlan defines the flag that takes the ID of a plan.
+func AddPlan(cmd *cobra.Command, reviewed *string) {
+	cmd.Flags().Func("plan", "write only the plan with this `ID`, which a dry run has printed, or else nothing", func(id string) error {
+		if *reviewed = strings.TrimSpace(id); !subtree.IsPlanID(*reviewed) { // as with a variable that is not set
+			return errors.New("this is not the ID of a plan; --dry-run prints the ID after 'plan:'")
+		}
+		return nil
+	})
+}
+
 // SubtreeWriter writes the copy of a subtree for a command, and prints the outcome.
 type SubtreeWriter struct {
 	subtree.Copy
 	DryRun bool
 	Quiet  bool // a real run prints nothing unless --json is given
+
+	Reviewed string // if set, the ID that the plan must have; a dry run prints the ID if the options are Guarded
 
 	AllowNewReaders bool
 	IfClearText     error // if set, Run returns it unless the cluster confirms that it encrypts its data
@@ -79,6 +92,11 @@ func (c *SubtreeWriter) Run(ctx context.Context, env *Env) error {
 			return err
 		}
 		plan.Ephemerals = c.Ephemerals
+		if c.Reviewed != "" {
+			if err := plan.Review().Check(c.Reviewed); err != nil {
+				return errors.Join(fmt.Errorf("%w; nothing is written", err), env.Out.PrintList(stepLines(plan), plan))
+			}
+		}
 		lost, err := protection.Lost(ctx, session, c.Guards, plan.Copies, added...)
 		if err := cmp.Or(err, lost.Refusal(c.AllowNewReaders, protection.AllowFlag)); err != nil {
 			return fmt.Errorf("%w; no data is written", err)
@@ -89,7 +107,10 @@ func (c *SubtreeWriter) Run(ctx context.Context, env *Env) error {
 		}
 		var predicted error
 		if c.DryRun {
-			predicted = plan.Try(ctx)
+			id := plan.Review().ID() // before a trial changes the data of parents
+			if predicted = plan.Try(ctx); predicted == nil && c.Guarded {
+				plan.ID = id
+			}
 		} else if err := plan.Write(ctx); err != nil {
 			if len(plan.Refused) > 0 {
 				err = errors.Join(err, c.print(env.Out, plan))
@@ -134,13 +155,21 @@ func (c *SubtreeWriter) print(out *Output, plan *subtree.Plan) error {
 	}
 	switch {
 	case c.DryRun:
-		lines := make([]string, len(plan.Steps))
-		for i, step := range plan.Steps {
-			lines[i] = fmt.Sprintf("%-6s %s", step.Do, step.Path)
+		lines := stepLines(plan)
+		if plan.ID != "" {
+			lines = append(lines, "plan: "+plan.ID)
 		}
 		return out.PrintList(append(lines, plan.Changes()+" to make"), nil)
 	case c.Quiet, len(plan.Refused) > 0:
 		return nil
 	}
 	return out.Print(plan.Changes()+" made", nil)
+}
+
+func stepLines(plan *subtree.Plan) []string {
+	lines := make([]string, len(plan.Steps))
+	for i, step := range plan.Steps {
+		lines[i] = fmt.Sprintf("%-6s %s", step.Do, step.Path)
+	}
+	return lines
 }

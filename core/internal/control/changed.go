@@ -13,6 +13,10 @@ type ChangedRequest struct {
 	Path  string `json:"path"`
 	After int64  `json:"after,omitempty"` // the point as a zxid
 	Time  int64  `json:"time,omitempty"`  // or in milliseconds since 1970
+	Until int64  `json:"until,omitempty"` // the last transaction that counts; 0 for the latest
+
+	// If Transactions is above 0, the reply lists so many of the subtree's last transactions instead of nodes.
+	Transactions int `json:"transactions,omitempty"`
 }
 
 // changedCarrier is the wire form of a ChangedRequest. Release 0.7.0 takes it for a ReadinessRequest without rules, and
@@ -42,6 +46,26 @@ type ChangedReply struct {
 
 	ACLs      int  `json:"acls,omitempty"`      // the number of changes of ACLs, which Nodes leaves out
 	Ephemeral bool `json:"ephemeral,omitempty"` // ephemeral nodes have changed too
+
+	Transactions []ChangedTransaction `json:"transactions,omitempty"` // the oldest first
+	More         bool                 `json:"more,omitempty"`         // the change log has earlier transactions of the subtree
+	Hidden       bool                 `json:"hidden,omitempty"`       // Transactions lacks changes that the client may not read
+}
+
+// ChangedTransaction describes the changes of a transaction in a subtree, without those of ephemeral nodes.
+type ChangedTransaction struct {
+	Zxid    int64        `json:"zxid"`
+	Time    int64        `json:"time"`
+	Changes []NodeChange `json:"changes"`
+	Omitted int          `json:"omitted,omitempty"` // the number of further changes
+
+	Who []string `json:"who"` // the server leaves it empty, and the client takes it from the history
+}
+
+// NodeChange is an element of a ChangedTransaction.
+type NodeChange struct {
+	Kind string `json:"kind"`
+	Path string `json:"path"`
 }
 
 // ChangedNode describes a node that was created, set or deleted.

@@ -24,6 +24,7 @@ func copyCommand(env *cli.Env) *cobra.Command {
 		Short: "Copy a node or a subtree, in one transaction",
 		Long: "Read SOURCE at one instant, and write what differs to DEST, as 'grove import' does with a directory. DEST is the path of\n" +
 			"the copy, not its parent. Existing nodes get new data, and keep their ACLs. Ephemeral nodes are left out.\n\n" +
+			"A dry run prints the ID of its plan. With --plan ID, the command writes exactly that plan, or nothing.\n\n" +
 			"The command refuses if the data would leave its space, or get an ACL with new readers. It warns if other roles apply.",
 		Example: "  grove cp -r --delete /shop/staging /shop/prod\n  grove cp -r --from-profile staging /shop/config /shop/config --dry-run",
 	}
@@ -37,11 +38,14 @@ func copyCommand(env *cli.Env) *cobra.Command {
 		if im.Delete && !im.Copy.Recursive {
 			return cli.UsageError(errors.New("cp: --delete needs --recursive"))
 		}
-		if err := cmp.Or(prepareCopy(cmd, env, im, args, *from == ""), hosts.check(cmd, args[1])); err != nil {
+		if err := cmp.Or(prepareCopy(cmd, env, im, args), hosts.check(cmd, args[1])); err != nil {
 			return err
 		}
 		return withSource(cmd, env, *from, args, func(source *client.Client) error {
-			im.Copy.Client, im.DryRun = source, im.DryRun || im.NamesOnly
+			im.DryRun = im.DryRun || im.NamesOnly
+			if source != nil {
+				im.Copy.Client = source
+			}
 			return runImport(cmd, env, hosts, im)
 		})
 	}
@@ -58,7 +62,7 @@ func moveCommand(env *cli.Env) *cobra.Command {
 			"It changes nothing if SOURCE has ephemeral nodes, keeps changing, or is too large for one transaction.",
 		Example: "  grove mv /shop/prod /shop/live",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := prepareCopy(cmd, env, im, args, true); err != nil {
+			if err := prepareCopy(cmd, env, im, args); err != nil {
 				return err
 			}
 			return runImport(cmd, env, new(hostWait), im)
@@ -72,18 +76,16 @@ func moveCommand(env *cli.Env) *cobra.Command {
 func addCopyFlags(env *cli.Env, cmd *cobra.Command, im *dirimport.Import) {
 	cmd.Args, cmd.ValidArgsFunction = cli.RangeArgs(2, 2), cli.CompleteEach(env.CompletePath, env.CompletePath)
 	cmd.Flags().BoolVar(&im.DryRun, "dry-run", false, "print what would change, let the server validate it, and change nothing")
+	cmd.Flags().BoolVarP(&im.Copy.Parents, "parents", "p", false, "create the missing parents of DEST")
+	cli.AddPlan(cmd, &im.Reviewed)
 	cli.AddAllowNewReaders(cmd, &im.Copy.AllowNewReaders, "")
 }
 
 // prepareCopy checks the two paths, and gives them to the import.
-func prepareCopy(cmd *cobra.Command, env *cli.Env, im *dirimport.Import, args []string, sameCluster bool) error {
+func prepareCopy(cmd *cobra.Command, env *cli.Env, im *dirimport.Import, args []string) error {
 	from, to := args[0], args[1]
 	im.Copy.From, im.Root, im.Progress = from, to, copyProgress(env.Out)
-	err := cmp.Or(checkRoot(from), checkRoot(to))
-	if err == nil && sameCluster && (from == to || im.Copy.Recursive && (sdk.Below(from, to) || sdk.Below(to, from))) {
-		err = fmt.Errorf("%s and %s overlap; use a third path in between", from, to)
-	}
-	if err != nil {
+	if err := cmp.Or(dirimport.CheckRoot(from), dirimport.CheckRoot(to)); err != nil {
 		return cli.Fail(fmt.Errorf("%s: %w", cmd.Name(), err))
 	}
 	return nil

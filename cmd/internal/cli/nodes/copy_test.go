@@ -43,10 +43,10 @@ func TestCopyAndMoveKeepEveryKindOfNode(t *testing.T) {
 	withCheckout(t, func(c checkout) {
 		c.fill("/one")
 		want := c.export("/one")
-		c.run("cp -r /one /x/two --dry-run", 0, "dry run: 8 created")
-		c.run("mv /one /x/two --dry-run", 0, "dry run: 8 created, 0 changed, 8 deleted")
+		c.run("cp -rp /one /x/two --dry-run", 0, "dry run: 8 created")
+		c.run("mv -p /one /x/two --dry-run", 0, "dry run: 8 created, 0 changed, 8 deleted")
 		c.nodes("/x", "absent")
-		if out := c.run("cp -r /one /x/two", 0, "8 created", "warning: missing parents"); strings.Count(out, "warning") != 1 {
+		if out := c.run("cp -rp /one /x/two", 0, "8 created"); strings.Contains(out, "warning") {
 			t.Error(out)
 		}
 		c.run("cp -r --delete /one /x/two --json", 0, `"changes":[]`)
@@ -77,7 +77,7 @@ func TestCopyPromotesAndIsUndone(t *testing.T) {
 		c.nodes("/b/db", "new\n", "/b/d", "value", "/b/gone", "g", "/b/lock", "absent")
 		undo := c.undoOf("cp -r --delete /a /b")
 		c.nodes("/b/d", "null", "/b/gone", "absent", "/b/held", "h")
-		c.run(undo, 0, "rolled back")
+		c.run(undo, 0, "reverted")
 		c.nodes("/b/d", "value", "/b/gone", "g")
 		c.run("create -s /b/q/job- j", 0, "job-0000000008")
 	})
@@ -99,6 +99,7 @@ func TestCopyAndMoveRefuse(t *testing.T) {
 			"cp -r --delete /hollow /b": "empty source", "cp -r --delete /none /b": "does not exist", "mv /held /c": "/held/lock is ephemeral",
 			"cp -r --delete /closed /b": "/closed/secret", "mv /closed /c": "/closed/secret", "cp -r --delete /a /closed": "/closed/secret",
 			"mv /large /c": "the move is too large", "cp -r /large /c": "--split allows", "cp -r /a /grove/x": "server's own",
+			"cp /a/x /b": "such as /b/x", "cp -r --delete /a/x /b": "such as /b/x",
 		} {
 			c.run(line, 1, text)
 		}
@@ -216,13 +217,13 @@ func TestMoveObeysAndNamesRules(t *testing.T) {
 	})
 }
 
-func TestUndoRefusesAfterALaterChange(t *testing.T) {
+func TestUnchangedSinceRefusesAfterALaterChange(t *testing.T) {
 	withCheckout(t, func(c checkout) {
 		c.keepHistory("/c")
 		c.files("site", "good", "access", "allow")
 		c.undoOf("import DIR /c")
 		c.files("site", "typo", "access", "allow")
-		first := c.undoOf("import DIR /c")
+		first := strings.Replace(c.undoOf("import DIR /c"), "--revert", "--if-unchanged-since", 1)
 		c.files("site", "typo", "access", "deny")
 		second := c.undoOf("import DIR /c")
 		c.run(first, 1, "later change: /c/access, ", "nothing is written")
@@ -235,10 +236,6 @@ func TestUndoRefusesAfterALaterChange(t *testing.T) {
 		c.remove("/c/late")
 		c.run(first, 0, "1 changed")
 		c.nodes("/c/site", "good", "/c/access", "allow")
-
-		c.create("/c/other", "1", sdk.ModePersistent)
-		c.interfere(1, func() { c.set("/c/other", "2") })
-		c.run("import DIR /c", 0, "would also revert another client's change of /c/other")
 	})
 }
 
@@ -259,14 +256,14 @@ func TestUndoRefusesToDeleteANodeWithALaterACL(t *testing.T) {
 	})
 }
 
-func TestCopyNamesTheMissingParents(t *testing.T) {
+func TestCopyCreatesMissingParentsOnlyOnRequest(t *testing.T) {
 	withCheckout(t, func(c checkout) {
 		c.create("/a/x", "1", sdk.ModePersistent)
-		c.run("cp -r /a /typo/q/r --dry-run", 0, "missing parents that are created too: 2, such as /typo\n")
-		c.run("mv /a /typo/r", 0, "missing parents that are created too: 1, such as /typo\n")
-		if out := c.run("cp -r /typo/r /typo/s", 0, "2 created"); strings.Contains(out, "missing parents") {
-			t.Errorf("below an existing parent: %s", out)
+		for _, line := range []string{"cp -r /a /typo/q/r", "mv /a /typo/r"} {
+			c.run(line, 1, "/typo: ", "--parents creates")
 		}
+		c.nodes("/typo", "absent")
+		c.run("mv --parents /a /new/r", 0, "2 created")
 	})
 }
 
@@ -311,6 +308,7 @@ func TestCopyOfAllKeysLeavesTheCompactionAlone(t *testing.T) {
 		c.run("diff -r /staging /prod --json", 0, `{"differences":[]}`)
 		c.run("cp -r --delete /hollow /prod", 1, "empty source")
 		c.create("/backup", foreign, sdk.ModePersistent)
+		c.create("/backup/key", "v", sdk.ModePersistent)
 		c.run("cp -r /backup /prod", 0, "warning: /prod is the root of etcd's keys")
 		c.nodes("/prod", own, "/prod/key", "v")
 	})

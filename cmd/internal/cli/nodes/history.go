@@ -12,6 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/historypolicy"
+	"github.com/grove-coordination/grove/cmd/internal/data/rollback"
 	core "github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -21,17 +22,42 @@ import (
 
 // historyCommand returns the command that prints the history of a node, with the subcommands for history policies.
 func historyCommand(env *cli.Env) *cobra.Command {
+	var recursive bool
+	var limit int
+	var before int64
 	cmd := &cobra.Command{
 		Use:   "history PATH",
-		Short: "Print who changed a node, when, from which address, and how",
+		Short: "Print who changed a node or a subtree, when, and how",
 		Long: "Print who changed a node, when, from which address, and how, the oldest change first. Grove keeps changes only for\n" +
 			"nodes below a path for which 'grove history on' was called.\n\n" +
+			"With --recursive, print the last transactions of the subtree, as far as the member's change log reaches back. The list\n" +
+			"leaves out ephemeral nodes, and has the writers only of the changes that the history keeps.\n\n" +
 			"These commands use the history:\n" +
-			"  grove get --version N PATH   print the data of version N\n" +
-			"  grove diff PATH N M          compare two versions\n" +
-			"  grove rollback PATH --to N   restore the data of version N",
+			"  grove get --version N PATH           print the data of version N\n" +
+			"  grove diff PATH N M                  compare two versions\n" +
+			"  grove rollback PATH --to N           restore the data of version N\n" +
+			"  grove diff PATH --transaction ZXID   print the changes of a transaction\n" +
+			"  grove rollback PATH --revert ZXID    undo a transaction",
 		Args: cli.RangeArgs(1, 1),
+		PreRunE: func(cmd *cobra.Command, _ []string) error {
+			switch given := cmd.Flags().Changed; {
+			case !recursive && (given("limit") || given("before")):
+				return errors.New("history: --limit and --before need --recursive")
+			case limit < 1 || limit > rollback.MaxListed:
+				return fmt.Errorf("history: --limit is from 1 to %d; --before lists earlier transactions", rollback.MaxListed)
+			case given("before") && before <= 1:
+				return errors.New("history: --before takes a ZXID from the list")
+			}
+			return nil
+		},
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			if recursive {
+				listed, err := rollback.Transactions(ctx, c, args[0], max(before-1, 0), limit)
+				if err != nil {
+					return fmt.Errorf("history %s: %w", args[0], err)
+				}
+				return printTransactions(env.Out, listed)
+			}
 			reader := &refusalCounter{Client: c}
 			changes, err := history.Changes(ctx, reader, args[0])
 			if err != nil {
@@ -46,6 +72,9 @@ func historyCommand(env *cli.Env) *cobra.Command {
 			return printChanges(env.Out.Stdout, changes)
 		}),
 	}
+	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "list the transactions of the node and all nodes below it")
+	cmd.Flags().IntVar(&limit, "limit", 20, "with --recursive: list the last `N` transactions")
+	cmd.Flags().Int64Var(&before, "before", 0, "with --recursive: list only transactions before this `ZXID`")
 	cmd.AddCommand(historyOnCommand(env), historyOffCommand(env), historyListCommand(env))
 	return cmd
 }
@@ -161,11 +190,19 @@ func parseVersion(text string) (int32, error) {
 
 // printOldVersion prints the data that a node had in an earlier version. In JSON, the Stat has only what the history
 // records: when the data was written, and its length.
-func printOldVersion(ctx context.Context, out *cli.Output, c *client.Client, path string, version int32, raw bool) error {
-	old, err := history.Version(ctx, c, path, version)
+func printOldVersion(ctx context.Context, out *cli.Output, c *client.Client, path string, version int32, number int, raw bool) error {
+	old, err := history.VersionAt(ctx, c, path, version, number)
 	if err != nil {
-		return err
+		return adviseNumber(err)
 	}
 	stat := sdk.Stat{Mzxid: old.Zxid, Mtime: old.Time, Version: old.Version, DataLength: int32(len(old.Data))}
 	return printData(out, nodeJSON{Path: path, Data: old.Data, Stat: stat}, raw)
+}
+
+// adviseNumber adds the flag that tells two changes with one version apart.
+func adviseNumber(err error) error {
+	if _, ambiguous := errors.AsType[*history.AmbiguousVersionError](err); ambiguous {
+		return fmt.Errorf("%w with --number; 'grove history' lists them", err)
+	}
+	return err
 }

@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk/history"
 )
 
@@ -23,6 +24,31 @@ func printChanges(out io.Writer, changes []history.Change) error {
 		}
 		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%v\t%d\t%s\n", c.Number, cli.FormatTime(c.Time),
 			cli.EscapeLine(out, cmp.Or(strings.Join(c.Who, " "), "-")), cli.EscapeLine(out, cmp.Or(c.From, "-")), c.Kind, c.Version, size)
+	}
+	return w.Flush()
+}
+
+// printTransactions writes a table with a row for each change of a node.
+func printTransactions(out *cli.Output, listed core.ChangedReply) error {
+	if listed.Hidden {
+		out.Notef("warning: changes that this login may not read are left out")
+	}
+	if listed.More {
+		out.Notef("note: --before %s lists earlier transactions", formatZxid(listed.Transactions[0].Zxid))
+	}
+	if out.JSON {
+		return out.PrintJSON(append([]core.ChangedTransaction{}, listed.Transactions...))
+	}
+	w := tabwriter.NewWriter(out.Stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "ZXID\tWHEN\tWHO\tKIND\tPATH")
+	for _, t := range listed.Transactions {
+		head := formatZxid(t.Zxid) + "\t" + cli.FormatTime(t.Time) + "\t" + cli.EscapeLine(out.Stdout, cmp.Or(strings.Join(t.Who, " "), "-"))
+		for _, c := range t.Changes {
+			fmt.Fprintf(w, "%s\t%s\t%s\n", head, c.Kind, cli.EscapeLine(out.Stdout, c.Path))
+		}
+		if t.Omitted > 0 {
+			fmt.Fprintf(w, "%s\t-\tand %d more\n", head, t.Omitted)
+		}
 	}
 	return w.Flush()
 }

@@ -23,7 +23,7 @@ const maxImportFile = 1 << 30
 func importCommand(env *cli.Env) *cobra.Command {
 	var overwrite, dryRun, prune, split, skipRefused, namesOnly, allowNewReaders bool
 	var exclude, hostModes []string
-	var aclText string
+	var aclText, reviewed string
 	var hosts *hostWait
 	var acl []sdk.ACL
 	cmd := &cobra.Command{
@@ -51,6 +51,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 			if len(args) == 2 {
 				return importDir(cmd, env, hosts, args[0], exclude, hostModes, &dirimport.Import{
 					Root: args[1], Delete: prune, Split: split, SkipRefused: skipRefused, DryRun: dryRun || namesOnly, NamesOnly: namesOnly,
+					Reviewed: reviewed,
 				})
 			}
 			text, err := readInput(cmd.Context(), env, args[0], maxImportFile, "the file is longer than 1 GiB; export and import its subtrees one by one")
@@ -66,7 +67,8 @@ func importCommand(env *cli.Env) *cobra.Command {
 			}
 			warnOfUselessEntries(env.Out.Stderr, nodes)
 			options := subtree.Options{OnlyNew: !overwrite, FromFile: true, ACL: acl, SkipRefused: skipRefused}
-			write := cli.SubtreeWriter{Copy: subtree.Copy{Options: options, Nodes: nodes}, DryRun: dryRun, Quiet: true}
+			options.Guarded = dryRun || reviewed != ""
+			write := cli.SubtreeWriter{Copy: subtree.Copy{Options: options, Nodes: nodes}, DryRun: dryRun, Quiet: true, Reviewed: reviewed}
 			write.Guards, write.AllowNewReaders = protection.OfFile(text, nodes), allowNewReaders
 			err = write.Run(cmd.Context(), env)
 			if _, exists := errors.AsType[subtree.ExistsError](err); exists {
@@ -91,6 +93,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().StringArrayVar(&hostModes, "host-mode", nil,
 		"for DIR: confirm the `[PATTERN=]MODE` that the hosts give private files, as with --mode of 'grove watch'; repeatable")
 	hosts = addWaitFor(env, cmd)
+	cli.AddPlan(cmd, &reviewed)
 	return cmd
 }
 

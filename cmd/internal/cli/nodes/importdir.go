@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/filesync"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/wire"
@@ -21,16 +22,20 @@ import (
 const importDirHelp = `With DIR and PATH, store each file of the directory in a node below PATH, byte for byte, in one transaction. The command
 skips unchanged files and .git, and follows symbolic links that stay inside DIR. If a rule refuses a file, nothing is
 written. --dry-run prints a diff, and exits with status 1 if a rule would refuse a file. The diff leaves out deleted
-nodes, and files that are not world-readable.
+nodes, and files that are not world-readable. A dry run also prints the ID of its plan. With --plan ID, the command
+writes exactly that plan, or nothing.
 
 Nodes have no mode, and 'grove watch' writes files that every user may read unless it has --mode. So the command refuses
 private files, and warns of executable files, until --host-mode names their mode on the hosts. That flag changes no host.`
 
 // checkImportForm refuses the flags and arguments that belong to the other form of 'grove import'.
 func checkImportForm(cmd *cobra.Command, args []string) error {
-	form, flags := "DIR PATH", []string{"delete", "split", "exclude", "host-mode", "names-only", "wait-for", "wait-timeout", "min-hosts"}
+	form, flags := "DIR PATH", []string{"delete", "split", "exclude", "host-mode", "names-only", "wait-for", "wait-timeout", "min-hosts", "or-later"}
 	if len(args) == 2 {
 		form, flags = "FILE", []string{"overwrite", "acl", "allow-new-readers"}
+	}
+	if cmd.Flags().Changed("plan") && cmd.Flags().Changed("skip-refused") {
+		return errors.New("import: --plan writes a whole plan or nothing, so it cannot be used with --skip-refused")
 	}
 	if i := slices.IndexFunc(flags, cmd.Flags().Changed); i >= 0 {
 		return fmt.Errorf("import: --%s is only for 'grove import %s'", flags[i], form)
@@ -79,7 +84,13 @@ func runImport(cmd *cobra.Command, env *cli.Env, hosts *hostWait, im *dirimport.
 		if plan == nil {
 			return fmt.Errorf("%s: %w; nothing is written", name, err)
 		}
-		written := c.LastZxid()
+		if isUnreviewed(err) {
+			return refuseUnreviewed(env.Out, name, plan, err)
+		}
+		written := plan.Zxid
+		if plan.Applied > 0 {
+			written = c.LastZxid()
+		}
 		undo := ""
 		if im.Copy == nil || !im.Copy.Move {
 			undo = findUndo(ctx, cmd, env, c, im.Root, plan)
@@ -102,16 +113,23 @@ func runImport(cmd *cobra.Command, env *cli.Env, hosts *hostWait, im *dirimport.
 
 func isRefused(c *dirimport.Change) bool { return c.Rule != "" }
 
-// checkRoot refuses a path that is invalid, or has nodes of the server below it.
-func checkRoot(root string) error {
-	if root == "/" || sdk.Below(root, sdk.GroveRoot) || sdk.Below(root, sdk.ZooKeeperRoot) {
-		return fmt.Errorf("%s holds the server's own nodes; choose a path such as /config", root)
+func isUnreviewed(err error) bool {
+	_, changed := errors.AsType[*subtree.PlanChangedError](err)
+	return changed
+}
+
+// refuseUnreviewed lists the changes of a plan that is not the reviewed plan. It prints no data, because the dry run may
+// have had --names-only.
+func refuseUnreviewed(out *cli.Output, command string, plan *dirimport.Plan, err error) error {
+	lines := []string{"the plan is now: " + plan.Summary()}
+	for _, c := range plan.Changes {
+		lines = append(lines, fmt.Sprintf("%-6s %s", c.Do, c.Path))
 	}
-	return sdk.ValidatePath(root)
+	return cmp.Or(out.PrintList(lines, plan), fmt.Errorf("%s: %w; nothing is written, so review a new dry run", command, err))
 }
 
 func readSource(ctx context.Context, dir string, exclude []string, im *dirimport.Import) (*dirimport.Source, error) {
-	if err := checkRoot(im.Root); err != nil {
+	if err := dirimport.CheckRoot(im.Root); err != nil {
 		return nil, err
 	}
 	source, err := cli.UntilInterrupt(ctx, func() (*dirimport.Source, error) { return dirimport.Read(dir, exclude...) })
@@ -182,8 +200,13 @@ func printImport(out *cli.Output, plan *dirimport.Plan, dryRun, succeeded bool) 
 	for _, notice := range plan.Notices {
 		out.Notef("warning: %s", notice)
 	}
+	if succeeded && dryRun {
+		lines = append(lines, "plan: "+plan.ID)
+	}
 	if succeeded {
 		lines = append(lines, summary)
+	} else {
+		plan.ID = ""
 	}
 	err := out.PrintList(lines, plan)
 	if len(refusals) > 1 { // the error has the reason of a single refusal

@@ -18,6 +18,7 @@ const dataHelp = "If DATA begins with - or @, write -- before it. --file FILE ta
 func getCommand(env *cli.Env) *cobra.Command {
 	var raw, withStat bool
 	var version int32
+	var number int
 	cmd := &cobra.Command{
 		Use:   "get PATH",
 		Short: "Print the data of a node",
@@ -26,8 +27,8 @@ func getCommand(env *cli.Env) *cobra.Command {
 		Example: "  grove get /shop/price\n  grove get /shop/price --version 2\n  grove get /shop/config --raw >config.json",
 		Args:    cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			if version != sdk.AnyVersion {
-				return printOldVersion(ctx, env.Out, c, args[0], version, raw)
+			if version != sdk.AnyVersion || number != -1 {
+				return printOldVersion(ctx, env.Out, c, args[0], version, number, raw)
 			}
 			data, stat, err := c.Get(ctx, args[0])
 			if err != nil {
@@ -42,6 +43,7 @@ func getCommand(env *cli.Env) *cobra.Command {
 	statFlag(cmd, &withStat)
 	cmd.Flags().BoolVar(&raw, "raw", false, "print no newline after the data")
 	cmd.Flags().Int32Var(&version, "version", sdk.AnyVersion, "print the data of this version; -1: the current one")
+	cmd.Flags().IntVar(&number, "number", -1, "print the data of the row with this `NUMBER` in the node's history")
 	return cmd
 }
 

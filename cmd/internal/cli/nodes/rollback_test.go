@@ -61,13 +61,13 @@ func TestRollbackUndoesAnImportAndItself(t *testing.T) {
 		c.nodes("/c/changed", "good", "/c/empty", "", "/c/gone", "null", "/c/gone/deep/file", "g", "/c/new", "absent",
 			"/c/file", "f", "/c/file/y", "absent", "/c/dir", "null", "/c/dir/x", "x")
 		c.run(second, 0, "0 created, 0 changed, 0 deleted")
-		c.run(again, 0, "to undo: grove rollback /c --recursive --if-unchanged-since ")
+		c.run(again, 0, "to undo: grove rollback /c --recursive --revert ")
 		c.nodes(bad...)
 
-		c.run(first, 1, "the subtree has changed since")
+		c.run(first, 1, "have changed since that transaction")
 		again = c.undoOf("rollback /c --recursive --to " + first[strings.Index(first, "0x"):]) // that import has created the root
 		c.nodes("/c", "absent")
-		c.run(again, 0, "rolled back")
+		c.run(again, 0, "reverted")
 		c.nodes(bad...)
 	})
 }
@@ -167,7 +167,7 @@ func TestRollbackFailsAfterAnotherWrite(t *testing.T) {
 		back := c.backToNow()
 		c.set("/c/a", "2")
 		c.interfere(1, func() { c.set("/c/b", "2") })
-		c.run(back, 1, "changed the subtree meanwhile; nothing is written")
+		c.run(back, 1, "changed the subtree meanwhile, at /c; nothing is written")
 
 		c.create("/c/lock", "", sdk.ModeEphemeral) // from now on, only the written nodes have checks
 		c.interfere(1, func() { c.set("/c/a", "3") })

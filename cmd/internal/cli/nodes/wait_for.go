@@ -27,9 +27,10 @@ const (
 // hostWait implements --wait-for, for a command that changes a subtree. Call check, begin, and after the change finish.
 // Without the flag, they do nothing.
 type hostWait struct {
-	out   *cli.Output
-	limit time.Duration
-	wait  hostreport.Wait
+	out     *cli.Output
+	limit   time.Duration
+	orLater bool
+	wait    hostreport.Wait
 }
 
 func addWaitFor(env *cli.Env, cmd *cobra.Command) *hostWait {
@@ -37,6 +38,7 @@ func addWaitFor(env *cli.Env, cmd *cobra.Command) *hostWait {
 	cmd.Flags().StringVar(&w.wait.Group, "wait-for", "", "wait until the hosts that run 'grove watch --report `PATH`' have applied the change")
 	cmd.Flags().DurationVar(&w.limit, "wait-timeout", 2*time.Minute, "with --wait-for: fail if a host has not answered after this time")
 	cmd.Flags().IntVar(&w.wait.MinHosts, "min-hosts", 1, "with --wait-for: wait for at least `N` hosts, also if fewer are registered")
+	cmd.Flags().BoolVar(&w.orLater, "or-later", false, "with --wait-for: also accept hosts that have applied only a later change")
 	return w
 }
 
@@ -47,6 +49,8 @@ func (w *hostWait) check(cmd *cobra.Command, root string) (err error) {
 		err = errors.New("--wait-timeout needs --wait-for")
 	case !given("wait-for") && given("min-hosts"):
 		err = errors.New("--min-hosts needs --wait-for")
+	case !given("wait-for") && w.orLater:
+		err = errors.New("--or-later needs --wait-for")
 	case w.wait.MinHosts < 1:
 		err = errors.New("--min-hosts must be at least 1")
 	case w.limit <= 0:
@@ -87,7 +91,7 @@ func (w *hostWait) warnIgnored(member string, r *hostreport.Record) {
 }
 
 // finish waits for the hosts, and prints the result. It fails unless there are enough hosts, and all have applied the
-// change. written is the client's last zxid right after the change.
+// change. written is the client's last zxid right after the change, or that of the unchanged state.
 func (w *hostWait) finish(ctx context.Context, written int64) error {
 	if w.wait.Group == "" {
 		return nil
@@ -97,8 +101,9 @@ func (w *hostWait) finish(ctx context.Context, written int64) error {
 	defer cancel()
 	w.wait.Progress = w.progressPrinter()
 	hosts, err := w.wait.Run(limited, written)
-	if err == nil && len(hosts) > 0 {
-		w.warnOvertaken(ctx, written)
+	var overtaken error
+	if err == nil {
+		overtaken = w.checkOvertaken(ctx, hosts, written)
 	}
 	if w.out.JSON {
 		_ = w.out.PrintJSON(map[string]any{"hosts": append([]hostreport.Host{}, hosts...)}) // the status tells the result too
@@ -123,23 +128,31 @@ func (w *hostWait) finish(ctx context.Context, written int64) error {
 		return fmt.Errorf("the hosts' answers are unknown: %s", w.explain(err, limited))
 	case len(hosts) == 0:
 		return fmt.Errorf("no host of %s is registered at %s; hosts need 'grove watch --report %[2]s'", w.wait.Root, w.wait.Group)
+	case len(causes) > 0 && overtaken != nil:
+		return fmt.Errorf("%s (%s), and %w", w.tally(hosts), strings.Join(causes, "; "), overtaken)
 	case len(causes) > 0:
 		return fmt.Errorf("%s (%s)", w.tally(hosts), strings.Join(causes, "; "))
+	case overtaken != nil && !w.orLater:
+		return fmt.Errorf("%w; --or-later accepts that", overtaken)
 	case w.out.JSON:
 		return nil
 	}
 	return w.out.Print(w.tally(hosts), nil)
 }
 
-// warnOvertaken warns if the answers of the hosts may be about a later change.
-func (w *hostWait) warnOvertaken(ctx context.Context, written int64) {
+// checkOvertaken fails if the answer of a host may be about a later change.
+func (w *hostWait) checkOvertaken(ctx context.Context, hosts []hostreport.Host, written int64) error {
+	if !slices.ContainsFunc(hosts, func(h hostreport.Host) bool { return max(h.Applied, h.Failed) > written }) {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, w.limit)
 	defer cancel()
 	if overtaken, err := w.wait.Overtaken(ctx, written); err != nil {
-		w.out.Notef("warning: cannot tell whether the hosts have answered for a later change: %s", w.explain(err, ctx))
+		return fmt.Errorf("the hosts may have answered for a later change: %s", w.explain(err, ctx))
 	} else if overtaken {
-		w.out.Notef("warning: a later change has replaced files of this import, or added files; the hosts may have checked only that state")
+		return errors.New("a later change has replaced or added files, and the hosts may have checked only that state")
 	}
+	return nil
 }
 
 func (w *hostWait) connected() bool {

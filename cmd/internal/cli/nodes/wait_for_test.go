@@ -182,23 +182,27 @@ func TestImportNamesAHostThatHasLostItsRight(t *testing.T) {
 	})
 }
 
-func TestImportWarnsOfALaterChange(t *testing.T) {
+func TestImportFailsIfTheHostsHaveOnlyALaterChange(t *testing.T) {
 	withCheckout(t, func(c checkout) {
-		const line, warning = "import DIR /h --wait-for /hosts", "a later change has replaced files of this import"
+		const line = "import DIR /h --wait-for /hosts"
 		c.watcher("web", "/h", c.TempDir())
 		c.files("a", "1")
 		if out := c.run(line, cli.ExitOK, "1 of 1 hosts"); strings.Contains(out, "later change") {
 			t.Errorf("without a later change: %s", out)
 		}
 
-		c.server.Cut("web")
-		c.files("a", "typo")
-		time.AfterFunc(time.Second, func() {
-			_, err := c.other.Set(c.Context(), "/h/a", []byte("fixed"), sdk.AnyVersion)
-			c.check(err)
-			c.server.Heal("web")
-		})
-		c.run(line, cli.ExitOK, warning)
+		overtake := func() {
+			c.server.Cut("web")
+			c.files("a", "typo")
+			time.AfterFunc(time.Second, func() {
+				c.set("/h/a", "fixed")
+				c.server.Heal("web")
+			})
+		}
+		overtake()
+		c.run(line, cli.ExitFailed, "the change is written, but a later change has replaced", "--or-later accepts that")
+		overtake()
+		c.run(line+" --or-later", cli.ExitOK, "1 of 1 hosts")
 	})
 }
 

@@ -12,17 +12,17 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // Copy describes a subtree as the source of an import.
 type Copy struct {
-	Client *client.Client // of another cluster; nil for that of the import
+	Client Session // of another cluster; nil for that of the import
 	From   string
 
 	Recursive       bool
 	Move            bool // the same transaction deletes the source
+	Parents         bool // create the missing parents of the destination
 	AllowNewReaders bool
 
 	snapshot *subtree.Snapshot // of the current attempt
@@ -31,10 +31,18 @@ type Copy struct {
 
 func (im *Import) moves() bool { return im.Copy != nil && im.Copy.Move }
 
+// CheckRoot refuses a path that is invalid, or has nodes of the server below it.
+func CheckRoot(root string) error {
+	if root == "/" || sdk.Below(root, sdk.GroveRoot) || sdk.Below(root, sdk.ZooKeeperRoot) {
+		return fmt.Errorf("%s holds the server's own nodes; choose a path such as /config", root)
+	}
+	return sdk.ValidatePath(root)
+}
+
 // ReadTree reads a subtree at one instant, with all writes that were acknowledged before. The caller looks at the Doubt.
-func ReadTree(ctx context.Context, c *client.Client, root string, recursive bool, progress subtree.Progress) (*subtree.Snapshot, error) {
+func ReadTree(ctx context.Context, c Session, root string, recursive bool, progress subtree.Progress) (*subtree.Snapshot, error) {
 	defer timeout.Pause(ctx)()
-	cluster, err := open(ctx, c, progress)
+	cluster, err := Open(ctx, c, progress)
 	if err == nil {
 		err = timeout.Step(ctx, func(ctx context.Context) error { return c.Sync(ctx, root) })
 	}
@@ -56,6 +64,9 @@ func ReadTree(ctx context.Context, c *client.Client, root string, recursive bool
 // readOriginals sets the Source of a copy.
 func (im *Import) readOriginals(ctx context.Context) (err error) {
 	cp := im.Copy
+	if from, to := cp.From, im.Root; cp.Client == nil && (from == to || cp.Recursive && (sdk.Below(from, to) || sdk.Below(to, from))) {
+		return fmt.Errorf("%s and %s overlap; use a third path in between", from, to)
+	}
 	cp.leftOut = nil
 	if cp.Move { // the transaction checks that no node has changed
 		cp.snapshot, err = im.cluster.Read(ctx, cp.From, subtree.Extent{Limited: true})
@@ -101,6 +112,9 @@ func (im *Import) readOriginals(ctx context.Context) (err error) {
 			e.ownACL = !shared && (cp.Move || !slices.Equal(n.ACL, sdk.OpenACL()))
 		}
 	}
+	if im.MaxBytes > 0 && len(entries)*len(im.Root) > im.MaxBytes {
+		return subtree.ErrTooLarge
+	}
 	im.Source = &Source{top: entries[cp.From]}
 	if top := im.Source.top; im.Delete && len(top.children) == 0 && len(top.data) == 0 {
 		return fmt.Errorf("%s is empty, and --delete refuses an empty source; 'grove delete --recursive' deletes a subtree", cp.From)
@@ -113,6 +127,11 @@ func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid 
 	cp := im.Copy
 	if cp.Move && top.live != nil {
 		return fmt.Errorf("%s exists, and a move replaces no node", im.Root)
+	}
+	if top.live != nil && top.live.Stat.NumChildren > 0 && len(top.source.children) == 0 && len(top.source.data) > 0 {
+		_, name := sdk.SplitPath(cp.From)
+		return fmt.Errorf("%s has children, and %s has only data; the destination is the path of the copy, such as %s, and 'grove set' "+
+			"replaces the data of a parent", im.Root, cp.From, sdk.JoinPath(im.Root, name))
 	}
 	spaces, err := protection.SpaceRoots(ctx, im.Client)
 	if err != nil {
@@ -141,11 +160,10 @@ func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid 
 			copies = append(copies, subtree.Copied{From: c.From, To: c.Path, FromACL: c.node.source.original.ACL, ToACL: plan.acls[c.Path]})
 		}
 	}
-	readers, err := protection.NewReaders(ctx, cmp.Or(cp.Client, im.Client), im.Client, copies)
-	if err := cmp.Or(err, readers.Refusal(cp.AllowNewReaders, protection.AllowFlag)); err != nil {
+	if plan.readers, err = protection.NewReaders(ctx, cmp.Or(cp.Client, im.Client), im.Client, copies); err != nil {
 		return err
 	}
-	plan.Notices = slices.Concat(plan.Notices, readers.Exposed, readers.Warnings)
+	plan.Notices = append(plan.Notices, plan.readers.Warnings...)
 	plan.notice("ephemeral nodes that are left out", cp.leftOut)
 	plan.notice("nodes that keep a TTL or a kind that their originals do not have", plan.otherKinds)
 	if cp.Move {
@@ -167,8 +185,9 @@ func (im *Import) readAbove(ctx context.Context, plan *Plan, spaces []string) (o
 		return nil, err
 	}
 	parent, _ := sdk.SplitPath(im.Root)
-	if len(missing) > 0 {
-		plan.notice("missing parents that are created too", missing)
+	if len(missing) > 0 && !im.Copy.Parents {
+		return nil, fmt.Errorf("%s: %w; --parents creates the missing parents", missing[0], sdk.CodeNoNode)
+	} else if len(missing) > 0 {
 		ops = []sdk.Op{{Kind: sdk.OpCheckAbsent, Path: parent}, {Kind: sdk.OpPut, Path: parent}}
 	}
 	if slices.ContainsFunc(missing, func(path string) bool { return slices.Contains(spaces, path) }) {
@@ -239,7 +258,7 @@ func (im *Import) planDelete(ctx context.Context, plan *Plan, zxid int64) error 
 		plan.Notices = append(plan.Notices, name+" stays at the old path")
 	}
 	if s.Nodes[0].Stat.Mzxid > zxid {
-		return fmt.Errorf("%w, at %s", errConflict, s.Root)
+		return fmt.Errorf("%w, at %s", ErrChangedMeanwhile, s.Root)
 	}
 	ops := []sdk.Op{{Kind: sdk.OpCheckZxid, Path: s.Root, Zxid: s.Nodes[0].Stat.Mzxid}, {Kind: sdk.OpCheckBelow, Path: s.Root, Zxid: zxid}}
 	// A change of an ACL leaves no zxid in the node. Only Keeper's checkStat notices it, and reading the flags turns that on.

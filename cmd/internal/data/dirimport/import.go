@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/batching"
+	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
@@ -25,9 +26,16 @@ const (
 	strictAttempts = 3
 )
 
+// Session makes the requests of an import, for a command or for a caller of the HTTP API.
+type Session interface {
+	protection.Session
+	Sync(ctx context.Context, path string) error
+	LastZxid() int64
+}
+
 // Import describes the import of a directory.
 type Import struct {
-	Client *client.Client
+	Client Session
 	Source *Source
 	Copy   *Copy // if set, Run reads the Source from there
 	Root   string
@@ -37,6 +45,10 @@ type Import struct {
 	Delete bool // delete the nodes that have no file
 	Split  bool // use several transactions if one is not enough
 	DryRun bool
+
+	Reviewed string // if set, the ID that the plan must have
+	OnlyNew  bool   // an existing Root is a subtree.ExistsError
+	MaxBytes int    // if set, a larger change is subtree.ErrTooLarge
 
 	NamesOnly   bool // a dry run shows no diffs and no reasons of rules
 	SkipRefused bool // write the changes that the rules accept, in several transactions if necessary
@@ -51,18 +63,19 @@ type Import struct {
 // error, unless the comparison has failed. Each request gets the full timeout.
 func (im *Import) Run(ctx context.Context) (plan *Plan, err error) {
 	defer timeout.Pause(ctx)()
-	if im.cluster, err = open(ctx, im.Client, im.Progress); err != nil {
+	if im.cluster, err = Open(ctx, im.Client, im.Progress); err != nil {
 		return nil, err
 	}
 	for attempt := 1; ; attempt++ {
 		plan, err = im.attempt(ctx, im.Delete && attempt <= strictAttempts)
-		if !errors.Is(err, errConflict) || plan != nil && plan.Applied > 0 || attempt == maxAttempts {
+		if !errors.Is(err, ErrChangedMeanwhile) || plan != nil && plan.Applied > 0 || attempt == maxAttempts {
 			return plan, err
 		}
 	}
 }
 
-func open(ctx context.Context, c *client.Client, progress subtree.Progress) (*subtree.Cluster, error) {
+// Open returns the cluster of a session. It refuses ZooKeeper, which lacks the checks of a transaction.
+func Open(ctx context.Context, c Session, progress subtree.Progress) (*subtree.Cluster, error) {
 	cluster, err := subtree.Open(ctx, c, nil)
 	if err != nil {
 		return nil, err
@@ -88,21 +101,29 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if im.OnlyNew && top.live != nil {
+		return nil, subtree.ExistsError(im.Root)
+	}
 	plan, err := newPlan(top, im.Delete)
 	if err == nil && im.Copy != nil {
 		if err := im.completeCopy(ctx, plan, top, zxid); err != nil {
 			return nil, err
 		}
+		err = plan.readers.Refusal(im.Copy.AllowNewReaders, protection.AllowFlag)
+	}
+	if err == nil {
+		err = im.review(plan, top)
+		plan.Zxid = max(plan.Zxid, zxid)
 	}
 	if err != nil || len(plan.Changes) == 0 {
 		return plan, err
 	}
+	plan.Notices = slices.Concat(plan.readers.Exposed, plan.Notices)
 	changes := make(map[string]*Change)
 	for _, c := range plan.Changes {
 		changes[c.Path] = c
 	}
 	im.changes.Store(&changes)
-	plan.Before = zxid
 	guards, _ := top.guards(zxid)
 	if strict && top.live != nil {
 		guards = []sdk.Op{{Kind: sdk.OpCheckBelow, Path: im.Root, Zxid: zxid}}
@@ -110,9 +131,39 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 	return plan, im.apply(ctx, plan, transaction{guards: guards, changes: plan.Changes})
 }
 
+// review gives a plan its ID, and fails unless that is the reviewed ID. The guards of the transaction then fail if a node
+// changes after this comparison. top is nil in a rewrite.
+func (im *Import) review(plan *Plan, top *pair) error {
+	r := subtree.NewReview()
+	for _, c := range plan.Changes {
+		r.AddWrite(c.Do, c.node.live, c.ops())
+		if top == nil {
+			r.AddRead(c.Path, c.node.live)
+		}
+	}
+	if top != nil {
+		top.addReads(r)
+	}
+	plan.Zxid = r.Zxid()
+	if cp := im.Copy; cp != nil && cp.Client == nil {
+		for i, n := range cp.snapshot.Nodes {
+			r.AddRead(cp.snapshot.Paths[i], n)
+		}
+	}
+	if im.Reviewed != "" {
+		if err := r.Check(im.Reviewed); err != nil {
+			return err
+		}
+	}
+	plan.ID = r.ID()
+	return nil
+}
+
 // apply writes a plan, or only validates it in a dry run.
 func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) error {
-	if ops, _ := whole.ops(); !im.DryRun && sizeOf(ops) <= smallBytes {
+	if ops, _ := whole.ops(); im.MaxBytes > 0 && sizeOf(ops) > im.MaxBytes {
+		return subtree.ErrTooLarge
+	} else if !im.DryRun && sizeOf(ops) <= smallBytes {
 		_, err := im.send(ctx, whole, false)
 		plan.Transactions = 1
 		if err == nil {
@@ -126,8 +177,8 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 		return im.writeParts(ctx, plan)
 	}
 	split, err := im.judge(ctx, plan, whole)
-	if im.DryRun && errors.Is(err, sdk.CodeNoAuth) && !im.moves() {
-		err = im.judgeLocally(ctx, plan, err)
+	if c, isCommand := im.Client.(*client.Client); isCommand && im.DryRun && errors.Is(err, sdk.CodeNoAuth) && !im.moves() {
+		err = im.judgeLocally(ctx, c, plan, err)
 	}
 	plan.Transactions, err = 1, cmp.Or(im.refusal(), err)
 	if split {

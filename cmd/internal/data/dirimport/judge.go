@@ -132,7 +132,7 @@ func (im *Import) judge(ctx context.Context, plan *Plan, whole transaction) (spl
 	}
 	tryPart := func(t transaction) (*Change, error) {
 		c, err := im.send(ctx, t, true)
-		if errors.Is(err, errConflict) { // the part may need an earlier part
+		if errors.Is(err, ErrChangedMeanwhile) { // the part may need an earlier part
 			return nil, nil
 		}
 		return c, err

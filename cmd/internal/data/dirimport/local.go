@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/wasm"
 )
 
@@ -26,10 +27,10 @@ type localRule struct {
 
 // judgeLocally validates a dry run whose login may not write, with the rules that the login can read. If it can read no
 // rule, judgeLocally returns the server's denial, because there may be hidden rules.
-func (im *Import) judgeLocally(ctx context.Context, plan *Plan, denial error) error {
+func (im *Import) judgeLocally(ctx context.Context, session *client.Client, plan *Plan, denial error) error {
 	var list []localRule
 	err := timeout.Step(ctx, func(ctx context.Context) (err error) {
-		list, err = im.readRules(ctx)
+		list, err = readRules(ctx, session)
 		return err
 	})
 	if err != nil || len(list) == 0 {
@@ -63,26 +64,26 @@ func (im *Import) judgeLocally(ctx context.Context, plan *Plan, denial error) er
 }
 
 // readRules returns the readable rules that refuse or warn. Those with defaults come first, as in a server.
-func (im *Import) readRules(ctx context.Context) ([]localRule, error) {
+func readRules(ctx context.Context, c *client.Client) ([]localRule, error) {
 	isHidden := func(err error) bool { return errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) }
-	me, err := im.Client.Do(ctx, sdk.Op{Kind: sdk.OpWhoAmI})
+	me, err := c.Do(ctx, sdk.Op{Kind: sdk.OpWhoAmI})
 	if err != nil {
 		return nil, err
 	}
-	names, _, err := im.Client.Children(ctx, admit.RulesRoot)
+	names, _, err := c.Children(ctx, admit.RulesRoot)
 	if err != nil && !isHidden(err) {
 		return nil, err
 	}
 	slices.Sort(names)
 	var filling, others []localRule
 	for _, name := range names {
-		r, err := rules.Read(ctx, im.Client, name)
+		r, err := rules.Read(ctx, c, name)
 		if isHidden(err) || err == nil && (r.Mode == admit.Off || r.Mode == admit.Audit) {
 			continue
 		}
 		var code []byte
 		if err == nil && r.Module != "" {
-			code, err = rules.Download(ctx, im.Client, rules.SpacePrefix(name), r.Module)
+			code, err = rules.Download(ctx, c, rules.SpacePrefix(name), r.Module)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("rule %s: %w", name, err)

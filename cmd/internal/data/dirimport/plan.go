@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // Plan lists the changes of an import in their order, and says how many are applied.
 type Plan struct {
+	ID           string    `json:"plan,omitempty"` // see subtree.Review
 	Changes      []*Change `json:"changes"`
 	Unchanged    int       `json:"unchanged"`          // files
 	Spared       []string  `json:"spared,omitempty"`   // ephemeral nodes that Delete leaves
@@ -25,11 +27,12 @@ type Plan struct {
 	LocalRules []string `json:"localRules,omitempty"`
 	Warnings   []string `json:"-"`
 
-	Before int64  `json:"-"`              // the zxid of the state that the changes replace
-	Undo   string `json:"undo,omitempty"` // the command that returns to that state, if there is one
+	Zxid int64  `json:"-"`              // at which the nodes were as the plan has found them
+	Undo string `json:"undo,omitempty"` // the command that reverts the changes, if there is one
 
 	Notices []string `json:"warnings,omitempty"` // about the nodes of a copy
 
+	readers    protection.Readers   // that the data of a copy gains
 	acls       map[string][]sdk.ACL // that the nodes have after a copy
 	otherKinds []string             // nodes whose kinds differ from those of their originals
 	clears     bool                 // a copy also clears the data of a node whose original is only a parent

@@ -112,16 +112,26 @@ func (d *Difference) describe(a, b *subtree.Live) {
 	if differInKind(a, b) {
 		d.Diff += fmt.Sprintf("kinds: %s, and %s\n", subtree.KindName(a.Attributes), subtree.KindName(b.Attributes))
 	}
+	d.Diff += Diff(d.First, a.Data, d.Second, b.Data)
+}
+
+// Diff returns the unified diff of two values, or a line that says why there is none. It returns "" for equal values.
+func Diff(firstName string, first []byte, secondName string, second []byte) string {
 	switch {
-	case subtree.SameData(a.Data, b.Data):
-	case bytes.Equal(a.Data, b.Data):
-		d.Diff += "one node has null data, and the other empty data\n"
-	case !isText(a.Data) || !isText(b.Data) || len(a.Data)+len(b.Data) > maxInput:
-		d.Diff += fmt.Sprintf("binary or large data: %d and %d bytes\n", len(a.Data), len(b.Data))
-	default:
-		_, lines, _ := strings.Cut(string(diff.Diff(d.First, a.Data, d.Second, b.Data)), "\n")
-		d.Diff += lines
+	case subtree.SameData(first, second):
+		return ""
+	case bytes.Equal(first, second):
+		return "one node has null data, and the other empty data\n"
+	case !isText(first) || !isText(second) || len(first)+len(second) > maxInput:
+		return fmt.Sprintf("binary or large data: %d and %d bytes\n", len(first), len(second))
 	}
+	_, lines, _ := strings.Cut(string(diff.Diff(firstName, first, secondName, second)), "\n")
+	return lines
+}
+
+// Overwrites returns the data that a change replaces and the data that it writes, or false if it replaces none.
+func (c *Change) Overwrites() (before, after []byte, ok bool) {
+	return c.old(), c.data, c.Do == set || c.Do == replace
 }
 
 func isText(data []byte) bool {

@@ -93,6 +93,14 @@ func (e *entry) hasExcluded(name string) (found bool) {
 	return found
 }
 
+// addReads adds the nodes of a subtree to a review.
+func (p *pair) addReads(r *subtree.Review) {
+	r.AddRead(p.path, p.live)
+	for _, child := range p.children {
+		child.addReads(r)
+	}
+}
+
 // guards returns checks that fail if another client has changed the imported nodes since zxid. They leave out ephemeral,
 // excluded and unread nodes, which may change all the time. Without those, whole is true, and one check covers the subtree.
 func (p *pair) guards(zxid int64) (checks []sdk.Op, whole bool) {

@@ -2,15 +2,11 @@ package dirimport
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 )
-
-// ErrChangedMeanwhile reports that another client has written between the reads and the transaction of a rewrite.
-var ErrChangedMeanwhile = errors.New("another client has changed the subtree meanwhile")
 
 // Target says what [Import.Rewrite] makes of one node.
 type Target struct {
@@ -27,14 +23,10 @@ type Target struct {
 func (im *Import) Rewrite(ctx context.Context, cluster *subtree.Cluster, guards []sdk.Op, targets []Target) (*Plan, error) {
 	im.cluster = cluster
 	plan := planRewrite(targets)
-	if len(plan.Changes) == 0 {
-		return plan, nil
+	if err := im.review(plan, nil); err != nil || len(plan.Changes) == 0 {
+		return plan, err
 	}
-	err := im.apply(ctx, plan, transaction{guards: guards, changes: plan.Changes})
-	if errors.Is(err, errConflict) {
-		err = ErrChangedMeanwhile
-	}
-	return plan, err
+	return plan, im.apply(ctx, plan, transaction{guards: guards, changes: plan.Changes})
 }
 
 // IsSmall reports whether a rewrite is far below the size that a server accepts in one transaction.

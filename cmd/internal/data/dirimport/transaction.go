@@ -16,7 +16,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-var errConflict = errors.New("another client has changed the subtree meanwhile")
+// ErrChangedMeanwhile reports that another client has written between the reads and the transaction.
+var ErrChangedMeanwhile = errors.New("another client has changed the subtree meanwhile")
 
 // transaction holds changes that the server applies together.
 type transaction struct {
@@ -24,10 +25,16 @@ type transaction struct {
 	changes []*Change
 }
 
-// ops returns the operations, and the change to which each belongs: nil for a guard.
+// ops returns the operations, and the change to which each belongs: nil for a guard. If an earlier transaction has to create
+// the parent of a node, they check that the parent exists, because a put would create it.
 func (t transaction) ops() (ops []sdk.Op, owners []*Change) {
 	ops, owners = slices.Clone(t.guards), make([]*Change, len(t.guards))
+	exists := map[*Change]bool{nil: true}
 	for _, c := range t.changes {
+		if !exists[c.parent] {
+			ops, owners = append(ops, sdk.Op{Kind: sdk.OpCheck, Path: c.parent.Path, Version: sdk.AnyVersion}), append(owners, c)
+		}
+		exists[c], exists[c.parent] = true, true
 		for _, op := range c.ops() {
 			ops, owners = append(ops, op), append(owners, c)
 		}
@@ -81,7 +88,7 @@ func (im *Import) send(ctx context.Context, t transaction, trial bool) (*Change,
 	case at < 0:
 		return nil, err
 	case slices.Contains([]error{sdk.CodeBadVersion, sdk.CodeNoNode, sdk.CodeNodeExists, sdk.CodeNotEmpty}, err):
-		return owners[at], fmt.Errorf("%w, at %s", errConflict, ops[at].Path)
+		return owners[at], fmt.Errorf("%w, at %s", ErrChangedMeanwhile, ops[at].Path)
 	case owners[at] == nil:
 		return nil, fmt.Errorf("%s: %w", ops[at].Path, err)
 	}

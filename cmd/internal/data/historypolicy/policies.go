@@ -20,11 +20,16 @@ import (
 
 // Client is what there is to do with the tree; *client.Client does it.
 type Client interface {
-	Get(ctx context.Context, path string) ([]byte, sdk.Stat, error)
-	Children(ctx context.Context, path string) ([]string, sdk.Stat, error)
+	Reader
 	own.Client
 	Set(ctx context.Context, path string, data []byte, version int32) (sdk.Stat, error)
 	Delete(ctx context.Context, path string, version int32) error
+}
+
+// Reader reads the policies.
+type Reader interface {
+	Get(ctx context.Context, path string) ([]byte, sdk.Stat, error)
+	Children(ctx context.Context, path string) ([]string, sdk.Stat, error)
 }
 
 // ParseAge reads a time such as 30d, 12h or 1h30m.
@@ -124,7 +129,7 @@ func (p Policy) shownBytes() string {
 }
 
 // List returns the policies that the client may read, sorted by path. A malformed policy has the reason in its field Wrong.
-func List(ctx context.Context, k Client) ([]Policy, error) {
+func List(ctx context.Context, k Reader) ([]Policy, error) {
 	names, _, err := k.Children(ctx, core.PoliciesRoot)
 	if errors.Is(err, sdk.CodeNoNode) {
 		return nil, nil

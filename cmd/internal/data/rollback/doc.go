@@ -1,4 +1,5 @@
-// Package rollback returns a subtree to its state at an earlier point, for 'grove rollback --recursive'.
+// Package rollback returns a subtree to its state at an earlier point, or reverts some of its transactions. It also lists
+// those transactions, and shows their changes. The commands and the HTTP API use it.
 //
 // The server's change log says which nodes have changed since the point, and their history has the earlier data. The history
 // alone cannot prove that a rollback is complete, because it may have dropped all changes of a deleted node. So the cost

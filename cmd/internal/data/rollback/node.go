@@ -18,6 +18,7 @@ type node struct {
 	core.ChangedNode
 	live *subtree.Live  // nil if it is deleted
 	old  history.Change // has the data at the point, unless the node was added
+	left history.Change // the last change that a revert undoes
 
 	aclZxid int64 // of the last change of its ACL, or 0
 }
@@ -27,27 +28,37 @@ func (r *Rollback) read(ctx context.Context, changed core.ChangedNode) (n *node,
 	if n.live, err = r.cluster.Get(ctx, n.Path); err != nil {
 		return nil, err
 	}
-	if n.live != nil && n.live.Stat.Mzxid > r.From && !n.live.IsTransient() {
+	if r.Until == 0 && n.live != nil && n.live.Stat.Mzxid > r.from && !n.live.IsTransient() {
 		return nil, dirimport.ErrChangedMeanwhile
 	}
 	if n.live != nil && n.live.Lease != 0 && n.live.IsTransient() {
 		return n, nil
 	}
-	changes, err := history.Changes(ctx, r.client, n.Path)
+	return n, n.readHistory(ctx, r.client, r.Until)
+}
+
+// readHistory finds the data at the point, and the last change up to until unless that is 0.
+func (n *node) readHistory(ctx context.Context, c history.Client, until int64) error {
+	changes, err := history.Changes(ctx, c, n.Path) // even an added node needs a history, or nothing could undo its delete
+	if err != nil {
+		return err
+	}
 	for _, c := range changes {
 		if c.Kind == sdk.ACLChanged {
 			n.aclZxid = c.Zxid
+		} else if c.Zxid >= n.First && c.Zxid <= until {
+			n.left = c
 		}
 	}
-	if err != nil || n.Added { // even an added node needs a history, or nothing could undo its delete
-		return n, err
+	found := n.Added
+	if !found {
+		n.old, found = n.findOld(changes)
 	}
-	var found bool
-	if n.old, found = n.findOld(changes); !found {
-		return nil, fmt.Errorf("the history of %s does not reach back that far, or this login may not read it: version %d is missing",
+	if !found || until != 0 && n.left.Zxid == 0 {
+		return fmt.Errorf("the history of %s does not reach back that far, or this login may not read it: version %d is missing",
 			n.Path, n.Version)
 	}
-	return n, nil
+	return nil
 }
 
 // findOld returns the change that wrote the data which the first change after the point has replaced.
@@ -66,6 +77,20 @@ func (n *node) isRestored() bool {
 	return n.live != nil && subtree.SameData(n.live.Data, n.old.Data)
 }
 
+// hasLaterChange reports whether a node is neither as the reverted transactions have found it, nor as they have left it. An
+// ACL counts only if the revert would delete its node, because other nodes keep their ACLs.
+func (n *node) hasLaterChange(until int64) bool {
+	switch {
+	case n.live == nil:
+		return !n.Added && n.left.HasData()
+	case n.live.IsTransient():
+		return n.live.Stat.Mzxid > until
+	case !n.Added && n.isRestored():
+		return false
+	}
+	return !n.left.HasData() || !subtree.SameData(n.live.Data, n.left.Data) || n.Added && n.aclZxid > until
+}
+
 // choose decides what happens to each node. Parents come first in nodes.
 func (r *Rollback) choose(ctx context.Context, nodes []*node) error {
 	var chosen []*node
@@ -74,6 +99,9 @@ func (r *Rollback) choose(ctx context.Context, nodes []*node) error {
 	for _, n := range slices.Backward(nodes) {
 		parent, _ := sdk.SplitPath(n.Path)
 		switch {
+		case r.Until != 0 && n.hasLaterChange(r.Until):
+			r.later = append(r.later, n.Path)
+			continue
 		case n.Added && n.live == nil:
 			continue
 		case n.live != nil && n.live.IsTransient() && !n.Added && n.live.Stat.Czxid > r.To:
@@ -82,6 +110,9 @@ func (r *Rollback) choose(ctx context.Context, nodes []*node) error {
 			r.Spared = append(r.Spared, n.Path)
 			continue
 		case n.Added && n.live.Stat.NumChildren > deletedBelow[n.Path]:
+			if r.Until != 0 && len(n.live.Data) > 0 && string(n.live.Data) != "{}" { // its data would stay
+				r.later = append(r.later, n.Path)
+			}
 			r.Spared = append(r.Spared, n.Path)
 			continue
 		case n.Added:
@@ -98,7 +129,7 @@ func (r *Rollback) choose(ctx context.Context, nodes []*node) error {
 		chosen = append(chosen, n)
 	}
 	if len(r.Spared) > 0 {
-		r.warn("nodes that stay, because they are ephemeral or have ephemeral nodes below them: %d, such as %s", len(r.Spared), r.Spared[0])
+		r.warn("nodes that stay, because they are ephemeral, or have ephemeral or later nodes below them: %d, such as %s", len(r.Spared), r.Spared[0])
 	}
 	if len(expired) > 0 {
 		r.warn("nodes that are not restored, because they have expired: %d, such as %s", len(expired), expired[0])

@@ -2,7 +2,6 @@ package rollback
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,48 +9,60 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
-	"github.com/grove-coordination/grove/cmd/internal/system/retry"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // Rollback holds the changes that return a subtree to a point.
 type Rollback struct {
-	To   int64 // the zxid of the point
-	From int64 // the zxid of the state that the rollback replaces
+	To    int64 // the zxid of the point
+	Until int64 // of a revert: the last transaction that it undoes; otherwise 0
 
 	Targets []dirimport.Target // parents first
 	Spared  []string           // ephemeral nodes, which stay with their parents
 
 	protection.Readers // has all warnings; the caller asks for its Refusal before Write
 
-	client  *client.Client
+	client  dirimport.Session
 	cluster *subtree.Cluster
 	root    string
+	from    int64 // the last transaction that the search of the change log has covered
+	later   LaterChangesError
 	guards  []sdk.Op
 
 	lostACLs map[string]int64 // for each node that the rollback deletes, the zxid of the last change of its ACL
 }
 
-// Prepare reads what a rollback needs, and fails unless it knows the earlier state of every node. Each request gets the full
-// timeout.
-func Prepare(ctx context.Context, c *client.Client, point core.ChangedRequest) (*Rollback, error) {
+// LaterChangesError lists the nodes that keep a transaction from being reverted. It wraps [sdk.CodeBadVersion].
+type LaterChangesError []string
+
+// Error names the first node.
+func (e LaterChangesError) Error() string {
+	if len(e) == 1 {
+		return e[0] + " has changed since that transaction; revert the later change first"
+	}
+	return fmt.Sprintf("%s and %d more nodes have changed since that transaction; revert the later changes first", e[0], len(e)-1)
+}
+
+// Unwrap returns sdk.CodeBadVersion.
+func (LaterChangesError) Unwrap() error { return sdk.CodeBadVersion }
+
+// Prepare reads what a rollback needs, and fails unless it knows the earlier state of every node. If the point has an
+// Until, the rollback is a revert: it undoes only the transactions up to that zxid, and keeps the later changes of other
+// nodes. Each request gets the full timeout.
+func Prepare(ctx context.Context, c dirimport.Session, point core.ChangedRequest) (*Rollback, error) {
 	defer timeout.Pause(ctx)()
-	cluster, err := subtree.Open(ctx, c, nil)
+	cluster, err := dirimport.Open(ctx, c, nil)
 	if err != nil {
 		return nil, err
-	}
-	if !cluster.TellsKinds() {
-		return nil, fmt.Errorf("this needs a Grove cluster at feature level 3 or higher: %w", sdk.CodeUnimplemented)
 	}
 	changed, err := askChanged(ctx, c, point)
 	if err != nil {
 		return nil, err
 	}
-	r := &Rollback{To: changed.After, From: changed.Until, client: c, cluster: cluster, root: point.Path, lostACLs: make(map[string]int64)}
-	slices.SortFunc(changed.Nodes, func(a, b core.ChangedNode) int { return subtree.ComparePaths(a.Path, b.Path) })
+	r := &Rollback{To: changed.After, Until: point.Until, client: c, cluster: cluster, root: point.Path, from: changed.Until}
+	r.lostACLs = make(map[string]int64)
 	nodes, err := subtree.Parallel(ctx, changed.Nodes, r.read)
 	if err != nil {
 		return nil, err
@@ -61,6 +72,9 @@ func Prepare(ctx context.Context, c *client.Client, point core.ChangedRequest) (
 	}
 	if changed.ACLs > 0 {
 		r.warn("a rollback does not undo changes of ACLs, and the subtree has had %d", changed.ACLs)
+	}
+	if r.Until != 0 {
+		return r, r.guardRevert(ctx)
 	}
 	return r, timeout.Step(ctx, func(ctx context.Context) error { return r.guard(ctx, changed) })
 }
@@ -90,32 +104,6 @@ func (r *Rollback) ChangedSince(ctx context.Context, zxid int64) ([]string, erro
 	return slices.Compact(paths), nil
 }
 
-// earlierRefusals lists the codes with which an earlier release refuses a core.ChangedRequest. Release 0.7.0 answers null.
-var earlierRefusals = []sdk.Code{sdk.CodeBadVersion, sdk.CodeBadArguments, sdk.CodeNoAuth, sdk.CodeReconfigDisabled, sdk.CodeUnimplemented}
-
-func askChanged(ctx context.Context, c *client.Client, point core.ChangedRequest) (reply core.ChangedReply, err error) {
-	var text string
-	err = timeout.Step(ctx, func(ctx context.Context) error {
-		return retry.IfLost(ctx, func() (err error) {
-			if err := c.Sync(ctx, point.Path); err != nil {
-				return err
-			}
-			text, _, err = c.Reconfig(ctx, point.Reshape())
-			if code, refused := errors.AsType[sdk.Code](err); refused && slices.Contains(earlierRefusals, code) || text == "null" {
-				return errors.New("the server cannot list the changed nodes; connect to a member that runs a release after 0.7.0")
-			}
-			return err
-		})
-	})
-	if err == nil {
-		err = json.Unmarshal([]byte(text), &reply)
-	}
-	if err == nil && reply.Error != "" {
-		err = errors.New(reply.Error)
-	}
-	return reply, err
-}
-
 // guard adds the checks that fail if any node of the subtree changes before the transaction. If ephemeral nodes change
 // there, those checks would never pass, so each change then checks only its own node.
 func (r *Rollback) guard(ctx context.Context, changed core.ChangedReply) error {
@@ -127,10 +115,10 @@ func (r *Rollback) guard(ctx context.Context, changed core.ChangedReply) error {
 		return errNeverExisted
 	case len(r.Targets) == 0:
 		return nil
-	case exists && stat.Mzxid > r.From:
+	case exists && stat.Mzxid > r.from:
 		return dirimport.ErrChangedMeanwhile
 	case exists && !changed.Ephemeral:
-		r.guards = []sdk.Op{{Kind: sdk.OpCheckZxid, Path: r.root, Zxid: stat.Mzxid}, {Kind: sdk.OpCheckBelow, Path: r.root, Zxid: r.From}}
+		r.guards = []sdk.Op{{Kind: sdk.OpCheckZxid, Path: r.root, Zxid: stat.Mzxid}, {Kind: sdk.OpCheckBelow, Path: r.root, Zxid: r.from}}
 	case !exists:
 		parent, _ := sdk.SplitPath(r.root)
 		if _, exists, err = r.client.Exists(ctx, parent); err == nil && !exists {
@@ -140,10 +128,42 @@ func (r *Rollback) guard(ctx context.Context, changed core.ChangedReply) error {
 	return err
 }
 
-// Write applies the rollback, or only validates it in a dry run. It returns the plan even with an error.
-func (r *Rollback) Write(ctx context.Context, split, dryRun bool) (*dirimport.Plan, error) {
+// guardRevert checks that the parents of the restored nodes exist. Each change checks its own node.
+func (r *Rollback) guardRevert(ctx context.Context) error {
+	isTarget := make(map[string]bool)
+	var parents []string
+	for _, t := range r.Targets {
+		isTarget[t.Path] = true
+		if parent, _ := sdk.SplitPath(t.Path); t.Live == nil && parent != "" && !isTarget[parent] {
+			parents, isTarget[parent] = append(parents, parent), true
+		}
+	}
+	exist, err := subtree.Parallel(ctx, parents, func(ctx context.Context, parent string) (bool, error) {
+		_, exists, err := r.client.Exists(ctx, parent)
+		return exists, err
+	})
+	if err != nil {
+		return err
+	}
+	for i, parent := range parents {
+		if !exist[i] {
+			r.later = append(r.later, parent)
+		} else if sdk.Below(parent, r.root) { // the login may be unable to read the node above the root
+			r.guards = append(r.guards, sdk.Op{Kind: sdk.OpCheck, Path: parent, Version: sdk.AnyVersion})
+		}
+	}
+	if len(r.later) > 0 {
+		slices.SortFunc(r.later, subtree.ComparePaths)
+		return r.later
+	}
+	return nil
+}
+
+// Write applies the rollback with the options of an import, or only validates it in a dry run. It returns the plan even
+// with an error.
+func (r *Rollback) Write(ctx context.Context, im *dirimport.Import) (*dirimport.Plan, error) {
 	defer timeout.Pause(ctx)()
-	im := &dirimport.Import{Client: r.client, Root: r.root, Split: split, DryRun: dryRun}
+	im.Client, im.Root = r.client, r.root
 	return im.Rewrite(ctx, r.cluster, r.guards, r.Targets)
 }
 
@@ -152,7 +172,7 @@ func (r *Rollback) NeedsSplit(ctx context.Context) (bool, error) {
 	if dirimport.IsSmall(r.Targets) {
 		return false, nil
 	}
-	plan, err := r.Write(ctx, true, true)
+	plan, err := r.Write(ctx, &dirimport.Import{Split: true, DryRun: true})
 	return plan.Transactions > 1, err
 }
 

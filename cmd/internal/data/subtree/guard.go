@@ -2,8 +2,6 @@ package subtree
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"slices"
 
@@ -45,19 +43,16 @@ func (p *Plan) guard(n *pair) []sdk.Op {
 	return []sdk.Op{{Kind: sdk.OpCheckZxid, Path: n.path, Zxid: n.live.Stat.Mzxid}}
 }
 
-// Fingerprint returns a text that two plans share only if they make the same writes onto the same versions of the nodes.
-func (p *Plan) Fingerprint() string {
-	sum := sha256.New()
+// Review returns the identity of the plan.
+func (p *Plan) Review() *Review {
+	r := NewReview()
 	for _, s := range p.Steps {
-		fmt.Fprintf(sum, "%s %q %d\n", s.Do, s.Path, s.repeats)
-		if live := s.node.live; live != nil && s.Do != "counter" {
-			fmt.Fprintln(sum, live.Stat.Mzxid, live.Stat.Aversion)
+		live := s.node.live
+		r.AddRead(s.Path, live)
+		if s.Do == "counter" {
+			live = nil
 		}
-		for i := range s.ops {
-			op := &s.ops[i]
-			fmt.Fprintf(sum, "%d %d %d %#v %t %d\n", op.Kind, op.TTL, op.Sequence, op.ACL, op.Data == nil, len(op.Data))
-			sum.Write(op.Data)
-		}
+		r.AddWrite(fmt.Sprint(s.Do, s.repeats), live, s.ops)
 	}
-	return hex.EncodeToString(sum.Sum(nil))
+	return r
 }

@@ -20,6 +20,7 @@ type Step struct {
 
 // Plan lists the writes that make a subtree of the cluster equal to a copy.
 type Plan struct {
+	ID         string   `json:"plan,omitempty"` // of a dry run, which the caller takes from Review
 	Steps      []Step   `json:"steps"`
 	Ephemerals []string `json:"ephemerals,omitempty"` // nodes of the copy that are left out, because they belong to sessions
 	Newer      []string `json:"newer,omitempty"`      // nodes that the copy lacks, and that stay

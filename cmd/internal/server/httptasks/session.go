@@ -82,6 +82,15 @@ func (s *session) Children(ctx context.Context, path string) ([]string, sdk.Stat
 	return append([]string(nil), result.Children...), result.Stat, err
 }
 
+// Sync waits until the member has applied every acknowledged write.
+func (s *session) Sync(ctx context.Context, path string) error {
+	_, err := s.Do(ctx, sdk.Op{Kind: sdk.OpSync, Path: path})
+	return err
+}
+
+// LastZxid returns the zxid of the last reply.
+func (s *session) LastZxid() int64 { return s.caller.LastZxid() }
+
 // Reconfig implements access.Conn.
 func (s *session) Reconfig(ctx context.Context, change sdk.Reshape) (string, sdk.Stat, error) {
 	result, err := s.Do(ctx, sdk.Op{Kind: sdk.OpReconfig, Members: &change})

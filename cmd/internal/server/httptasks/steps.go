@@ -1,6 +1,7 @@
 package httptasks
 
 import (
+	"cmp"
 	"fmt"
 	"unicode/utf8"
 
@@ -16,14 +17,20 @@ func stepsOf(plan *subtree.Plan, preview bool) []http.Step {
 	steps, room := make([]http.Step, len(plan.Steps)), maxCompared
 	for i, step := range plan.Steps {
 		steps[i] = http.Step{Do: step.Do, Path: step.Path, Note: step.Explain()}
-		before, after, overwrites := step.Overwrites()
-		switch size := len(before) + len(after); {
-		case !overwrites || !preview:
-		case size <= room && utf8.Valid(before) && utf8.Valid(after):
-			steps[i].Before, steps[i].After, room = new(string(before)), new(string(after)), room-size
-		case steps[i].Note == "":
-			steps[i].Note = fmt.Sprintf("%d bytes replace %d bytes", len(after), len(before))
+		if before, after, overwrites := step.Overwrites(); overwrites && preview {
+			room -= compare(&steps[i], before, after, room)
 		}
 	}
 	return steps
+}
+
+// compare gives a step the texts that it overwrites and writes if they fit the room, or else their sizes. It returns the
+// room that they take.
+func compare(step *http.Step, before, after []byte, room int) int {
+	if size := len(before) + len(after); size <= room && utf8.Valid(before) && utf8.Valid(after) {
+		step.Before, step.After = new(string(before)), new(string(after))
+		return size
+	}
+	step.Note = cmp.Or(step.Note, fmt.Sprintf("%d bytes replace %d bytes", len(after), len(before)))
+	return 0
 }

@@ -30,12 +30,13 @@ func (e codedError) Unwrap() error { return e.code }
 var errTooLarge = codedError{fmt.Errorf("the subtree has more than %d nodes or %d MiB; use 'grove cp', or 'grove export' and 'grove import'",
 	maxNodes, http.MaxFile>>20), sdk.CodeTooLarge}
 
-var errChanged = codedError{errors.New("the nodes have changed since the preview, so nothing is written"), sdk.CodeBadVersion}
-
 // explain gives the errors of package subtree their codes.
 func explain(err error) error {
 	if _, exists := errors.AsType[subtree.ExistsError](err); exists {
 		return codedError{fmt.Errorf("%w, so nothing is written without overwrite", err), sdk.CodeNodeExists}
+	}
+	if _, changed := errors.AsType[*subtree.PlanChangedError](err); changed {
+		return fmt.Errorf("%w; nothing is written", err)
 	}
 	if _, hidden := errors.AsType[subtree.HiddenACLError](err); hidden {
 		return codedError{err, sdk.CodeNoAuth}
@@ -49,9 +50,10 @@ func explain(err error) error {
 	return err
 }
 
-// lister is a session that lists at most maxNodes.
+// lister is a session that lists fewer nodes than its limit.
 type lister struct {
 	session
+	limit  int64
 	counts sync.Map // of the children by path, because a copy may list a node several times
 	listed atomic.Int64
 }
@@ -61,14 +63,14 @@ func (l *lister) Children(ctx context.Context, path string) ([]string, sdk.Stat,
 	names, stat, err := l.session.Children(ctx, path)
 	earlier, _ := l.counts.Swap(path, len(names))
 	counted, _ := earlier.(int)
-	if l.listed.Add(int64(len(names)-counted)) >= maxNodes {
+	if l.listed.Add(int64(len(names)-counted)) >= l.limit {
 		return nil, stat, errLimit
 	}
 	return names, stat, err
 }
 
 func open(ctx context.Context, c http.Caller) (*subtree.Cluster, error) {
-	return subtree.Open(ctx, &lister{session: session{caller: c}}, c.Credentials())
+	return subtree.Open(ctx, &lister{session: session{caller: c}, limit: maxNodes}, c.Credentials())
 }
 
 // file collects a text of at most http.MaxFile bytes.
@@ -119,73 +121,6 @@ func (Subtrees) Import(ctx context.Context, c http.Caller, text []byte, options 
 	if err != nil {
 		return nil, explain(err)
 	}
-	return write(ctx, c, nodes, options, true, func(copies []subtree.Copied) (protection.Readers, error) {
-		return protection.Lost(ctx, &session{caller: c}, protection.OfFile(text, nodes), copies)
-	})
-}
-
-// Copy implements http.Subtrees.
-func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, options http.WriteOptions) (*http.Plan, error) {
-	if parent, _ := sdk.SplitPath(to); parent != "" { // a new one could be open to all
-		if _, _, err := (&session{caller: c}).Get(ctx, parent); errors.Is(err, sdk.CodeNoNode) {
-			return nil, err
-		}
-	}
-	reader := &lister{session: session{caller: c}}
-	cluster, err := subtree.Open(ctx, reader, nil)
-	if err != nil {
-		return nil, err
-	}
-	source, err := cluster.ReadAtOnce(ctx, from, subtree.Extent{})
-	if err != nil {
-		return nil, explain(err)
-	}
-	var warnings []string
-	if source.Doubt != nil {
-		warnings = append(warnings, source.Doubt.Error())
-	}
-	export, err := cluster.ExportOf(ctx, source, false)
-	if err != nil {
-		return nil, explain(err)
-	}
-	if export.Len()*len(to) > http.MaxFile {
-		return nil, errTooLarge
-	}
-	nodes, err := export.MovedTo(to)
-	if err != nil {
-		return nil, err
-	}
-	size := 0
-	for i := range nodes {
-		if size += len(nodes[i].Path) + len(nodes[i].Data); size > http.MaxFile {
-			return nil, errTooLarge
-		}
-	}
-	if nodes, err = subtree.WithParents(nodes, http.MaxFile); err != nil {
-		return nil, explain(err)
-	}
-	plan, err := write(ctx, c, nodes, options, false, func(copies []subtree.Copied) (protection.Readers, error) {
-		for i := range copies {
-			copies[i].From = subtree.Rebase(copies[i].To, to, from)
-			if copies[i].FromACL == nil { // the export leaves out the open ACL
-				copies[i].FromACL = sdk.OpenACL()
-			}
-		}
-		return protection.NewReaders(ctx, reader, reader, copies)
-	})
-	if left := export.Ephemerals; len(left) > 0 {
-		warnings = append(warnings, fmt.Sprintf("ephemeral nodes are left out: %d, such as %s", len(left), left[0]))
-	}
-	if err == nil {
-		plan.Warnings = append(plan.Warnings, warnings...)
-	}
-	return plan, err
-}
-
-// write writes or tries a copy. newReaders compares the protection of its data with that of the original.
-func write(ctx context.Context, c http.Caller, nodes []subtree.Node, options http.WriteOptions, fromFile bool,
-	newReaders func([]subtree.Copied) (protection.Readers, error),
-) (*http.Plan, error) {
 	if len(nodes) > maxNodes+sdk.MaxPutParents { // the largest export fits with its parents
 		return nil, errTooLarge
 	}
@@ -193,15 +128,18 @@ func write(ctx context.Context, c http.Caller, nodes []subtree.Node, options htt
 	if err != nil {
 		return nil, err
 	}
-	plan, err := cluster.Plan(ctx, nodes, subtree.Options{OnlyNew: !options.Overwrite, Guarded: true, KeepPrivate: true, FromFile: fromFile})
+	plan, err := cluster.Plan(ctx, nodes, subtree.Options{OnlyNew: !options.Overwrite, Guarded: true, KeepPrivate: true, FromFile: true})
 	if err != nil {
 		return nil, explain(err)
 	}
-	shown := &http.Plan{Steps: stepsOf(plan, options.DryRun), Fingerprint: plan.Fingerprint()}
-	if options.Fingerprint != nil && *options.Fingerprint != shown.Fingerprint {
-		return nil, errChanged
+	review := plan.Review()
+	shown := &http.Plan{Steps: stepsOf(plan, options.DryRun), Fingerprint: review.ID()}
+	if options.Fingerprint != nil {
+		if err := review.Check(*options.Fingerprint); err != nil {
+			return nil, explain(err)
+		}
 	}
-	readers, err := newReaders(plan.Copies)
+	readers, err := protection.Lost(ctx, &session{caller: c}, protection.OfFile(text, nodes), plan.Copies)
 	if err != nil {
 		return nil, explain(err)
 	}

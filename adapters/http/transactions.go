@@ -1,0 +1,76 @@
+package http
+
+import (
+	"context"
+	"math"
+)
+
+// Transactions lists the last transactions of a subtree, the oldest first.
+type Transactions struct {
+	Transactions []Transaction `json:"transactions"`
+	More         bool          `json:"more"`   // there are earlier transactions
+	Hidden       bool          `json:"hidden"` // the list lacks changes that the caller may not read
+}
+
+// Transaction says who has changed which nodes of a subtree.
+type Transaction struct {
+	Zxid    int64        `json:"zxid"`
+	Time    int64        `json:"time"`
+	Who     []string     `json:"who"`
+	Changes []NodeChange `json:"changes"`
+	Omitted int          `json:"omitted,omitempty"` // the number of further changes
+}
+
+// NodeChange is an element of a Transaction.
+type NodeChange struct {
+	Kind string `json:"kind"`
+	Path string `json:"path"`
+}
+
+// Reverting is the body of a request that undoes transactions of a subtree, as the flags --revert and --to of 'grove
+// rollback' choose them.
+type Reverting struct {
+	Path string `json:"path"`
+	Zxid int64  `json:"zxid"` // the last transaction to undo; 0 for all up to now
+	To   int64  `json:"to"`   // the last transaction that stays; 0 to undo only Zxid
+	PlanOptions
+}
+
+func (s subtrees) listTransactions(c *call, path string) (any, error) {
+	before, err := c.query.number("before", 1, 2, math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+	limit, err := c.query.number("limit", 20, 1, 100)
+	if err != nil {
+		return nil, err
+	}
+	return s.subtreeTask(c, true, func(ctx context.Context, caller Caller) (any, error) {
+		return s.work.Transactions(ctx, caller, path, before-1, int(limit))
+	})
+}
+
+func (s subtrees) getTransaction(c *call, path string) (any, error) {
+	zxid, err := c.query.number("zxid", 0, 2, math.MaxInt64)
+	if err != nil {
+		return nil, err
+	} else if zxid == 0 {
+		return nil, bad("the parameter zxid is missing; /v1/transactions lists the transactions")
+	}
+	return s.subtreeTask(c, true, func(ctx context.Context, caller Caller) (any, error) {
+		steps, err := s.work.Transaction(ctx, caller, path, zxid)
+		return map[string]any{"steps": steps}, err
+	})
+}
+
+func (s subtrees) revert(c *call, wanted *Reverting) (any, error) {
+	if err := validPath(wanted.Path); err != nil {
+		return nil, err
+	}
+	if min(wanted.Zxid, wanted.To) < 0 || max(wanted.Zxid, wanted.To) <= 1 {
+		return nil, bad("zxid or to is missing; /v1/transactions lists the transactions")
+	}
+	return s.subtreeTask(c, wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {
+		return s.work.Revert(ctx, caller, wanted)
+	})
+}

@@ -1,0 +1,120 @@
+package rollback
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/system/retry"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/history"
+)
+
+// MaxListed is the highest limit of [Transactions].
+const MaxListed = core.MaxListed
+
+// askChanged searches the member's change log. Parents come first in the nodes of the reply.
+func askChanged(ctx context.Context, c dirimport.Session, request core.ChangedRequest) (reply core.ChangedReply, err error) {
+	if request.Until != 0 && request.After >= request.Until {
+		return reply, errors.New("the point must be earlier than the transaction")
+	}
+	var text string
+	err = timeout.Step(ctx, func(ctx context.Context) error {
+		return retry.IfLost(ctx, func() (err error) {
+			if err = c.Sync(ctx, request.Path); err == nil {
+				text, _, err = c.Reconfig(ctx, request.Reshape())
+			}
+			return err
+		})
+	})
+	if err == nil {
+		err = json.Unmarshal([]byte(text), &reply)
+	}
+	switch {
+	case err != nil:
+	case reply.Error != "":
+		err = errors.New(reply.Error)
+	case request.Until != 0 && reply.Until != request.Until:
+		err = errors.New("this member cannot search single transactions; upgrade it")
+	case request.Until != 0 && request.Transactions == 0 && len(reply.Nodes) == 0:
+		err = fmt.Errorf("the transaction %#x has not created, set or deleted a persistent node there; 'grove history --recursive' lists the transactions",
+			request.Until)
+	}
+	slices.SortFunc(reply.Nodes, func(a, b core.ChangedNode) int { return subtree.ComparePaths(a.Path, b.Path) })
+	return reply, err
+}
+
+// Transactions lists the last transactions of a subtree up to a zxid, or up to the present for 0. The history supplies the
+// writers, so a transaction has none if the history has dropped its changes.
+func Transactions(ctx context.Context, c dirimport.Session, root string, until int64, limit int) (core.ChangedReply, error) {
+	defer timeout.Pause(ctx)()
+	if _, err := dirimport.Open(ctx, c, nil); err != nil {
+		return core.ChangedReply{}, err
+	}
+	reply, err := askChanged(ctx, c, core.ChangedRequest{Path: root, Until: until, Transactions: limit})
+	if err != nil {
+		return reply, err
+	}
+	if len(reply.Transactions) == 0 {
+		if _, exists, err := c.Exists(ctx, root); err == nil && !exists {
+			return reply, fmt.Errorf("%s: %w", root, sdk.CodeNoNode)
+		}
+	}
+	const triedNodes = 3
+	writers, isRead := make(map[int64][]string), make(map[string]bool)
+	for i := range reply.Transactions {
+		t := &reply.Transactions[i]
+		for _, change := range t.Changes[:min(len(t.Changes), triedNodes)] {
+			if _, known := writers[t.Zxid]; known || isRead[change.Path] {
+				continue
+			}
+			isRead[change.Path] = true
+			err := timeout.Step(ctx, func(ctx context.Context) error {
+				changes, err := history.Changes(ctx, c, change.Path)
+				for _, c := range changes {
+					if c.Who != nil {
+						writers[c.Zxid] = c.Who
+					}
+				}
+				return err
+			})
+			if err != nil && !errors.Is(err, history.ErrNoHistory) && !errors.Is(err, sdk.CodeNoAuth) {
+				return reply, err
+			}
+		}
+	}
+	for i := range reply.Transactions {
+		reply.Transactions[i].Who = append([]string{}, writers[reply.Transactions[i].Zxid]...)
+	}
+	return reply, nil
+}
+
+// Show returns what a transaction has done to the persistent nodes of a subtree, with a diff for each node.
+func Show(ctx context.Context, c dirimport.Session, root string, zxid int64) ([]dirimport.Change, error) {
+	defer timeout.Pause(ctx)()
+	if _, err := dirimport.Open(ctx, c, nil); err != nil {
+		return nil, err
+	}
+	changed, err := askChanged(ctx, c, core.ChangedRequest{Path: root, After: zxid - 1, Until: zxid})
+	if err != nil {
+		return nil, err
+	}
+	return subtree.Parallel(ctx, changed.Nodes, func(ctx context.Context, changed core.ChangedNode) (dirimport.Change, error) {
+		n := &node{ChangedNode: changed}
+		err := n.readHistory(ctx, c, zxid)
+		shown, first, second, before, after := dirimport.Change{Do: "set", Path: n.Path}, n.Path, n.Path, n.old.Data, n.left.Data
+		if n.Added {
+			shown.Do, first, before = "create", "/dev/null", after[:0]
+		} else if !n.left.HasData() {
+			shown.Do, second, after = "delete", "/dev/null", before[:0]
+		}
+		shown.Diff = dirimport.Diff(first, before, second, after)
+		return shown, err
+	})
+}
