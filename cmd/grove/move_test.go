@@ -60,7 +60,7 @@ func TestMoveNamesWhatStaysAndKeepsACLsInANewSpace(t *testing.T) {
 		want := "^" + regexp.QuoteMeta(w.works("getacl /teams/old-one"+adminProfile, "digest:eve")) + "\n$"
 		w.works("mv /teams/old-one /teams/one --allow-new-readers"+adminProfile, "")
 		w.works("getacl /teams/one"+adminProfile, want)
-		w.works("cp /teams/old-two /teams/two/below --allow-new-readers"+adminProfile, "")
+		w.works("cp --parents /teams/old-two /teams/two/below --allow-new-readers"+adminProfile, "")
 		w.works("getacl /teams/two/below"+adminProfile, want)
 	})
 }
