@@ -86,7 +86,7 @@ def keeps_keys(page: Page, api: Api) -> None:
     paths = ["/deploy/*", "/more/**"]
     checks = [{"cel": "new.replicas <= params.most", "message": "at most {{ params.most }}"}]
     schema = {"type": "object", "properties": {"replicas": {"type": "integer", "default": 1}}}
-    stricter = {"schema": schema, "defaults": True, "ratchet": True}
+    stricter = {"format": "json", "schema": schema, "defaults": True, "ratchet": True}
     for own in ({}, stricter):
         rule = {"paths": ["/deploy/*"], "checks": checks, "params": "/limits", "order": 3, **own}
         api.create(RULE, json.dumps(rule))

@@ -220,6 +220,8 @@ type Rule struct {
 	Descriptors []byte  `json:"descriptors"`  // for protobuf: a FileDescriptorSet
 	MessageType string  `json:"message_type"` // for protobuf: the full name of a message in it
 
+	AllowWeak bool `json:"allow_weak"` // accept a rule that checks less than it seems to
+
 	Warnings []string `json:"-"` // Try, Install and Rewrite can set them for the answer, such as the weaknesses of the rule
 }
 

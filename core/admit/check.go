@@ -82,7 +82,13 @@ func (d *Door) checkRules(ctx context.Context, set *ruleset, session int64, who 
 				return nil, d.refuse(session, who, op, 0, err)
 			}
 		}
-		return d.checkOp(ctx, set, session, who, op, 0)
+		guards, refusal := d.checkOp(ctx, set, session, who, op, 0)
+		if refusal == nil && makesRule(op) {
+			if _, err := checkSchemaMemory(set, []sdk.Op{*op}); err != nil {
+				return nil, d.refuse(session, who, op, 0, err)
+			}
+		}
+		return guards, refusal
 	}
 	var all []txn.Guard
 	rules := anyMakesRule(op.Ops)
@@ -107,6 +113,11 @@ func (d *Door) checkRules(ctx context.Context, set *ruleset, session int64, who 
 			return nil, refusal
 		}
 		all = append(all, guards...)
+	}
+	if rules {
+		if at, err := checkSchemaMemory(set, op.Ops); err != nil {
+			return nil, d.refuse(session, who, &op.Ops[at], at, err)
+		}
 	}
 	return all, nil
 }
@@ -202,6 +213,9 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 		return nil, err
 	}
 	if err := rule.checkSchemaLevel(feature.Level(d.nodes.FeatureLevel())); err != nil {
+		return nil, err
+	}
+	if err := checkFormatFunctions(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
 		return nil, err
 	}
 	if err := checkLaterKeys(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {

@@ -15,8 +15,6 @@ const maxWarning = 512
 type remark struct {
 	op     int // of call.write
 	reason string
-
-	ambiguity bool // it is about ambiguous YAML, and quotes only the written data
 }
 
 // warning is what the client gets, and what the rule lists, if the write succeeds.
@@ -24,8 +22,6 @@ type warning struct {
 	sdk.Warning
 	rule   *active
 	record *Record // nil unless this is the rule's first warning about the write
-
-	ambiguity bool // see remark
 }
 
 // Warn implements sdk.WriteListener. A rule in mode audit tells the client nothing.
@@ -82,9 +78,6 @@ func (c *call) keepWarnings(acls [][]sdk.ACL) {
 func (c *call) keepWarning(r remark, acls [][]sdk.ACL) {
 	place, reason := c.at[min(max(r.op, 0), len(c.at)-1)], shortLine(r.reason)
 	w := warning{rule: c.rule, Warning: sdk.Warning{Validator: c.rule.Name, Reason: c.forWriter(reason), Op: place, Path: excerpt(part(c.op, place).Path)}}
-	if r.ambiguity {
-		w.Reason, w.ambiguity = reason, true
-	}
 	if !slices.ContainsFunc(c.warnings, func(other warning) bool { return other.rule == c.rule }) {
 		w.record = c.record(place, markWarning, reason, acls)
 	}
@@ -99,7 +92,6 @@ func (j *judgement) tell(verdict *Verdict) {
 		return
 	}
 	door, version, all := j.door, j.set.version, j.warnings
-	slices.SortStableFunc(all, ambiguitiesLast)
 	for _, w := range all[:min(len(all), sdk.MaxWarnings-len(verdict.Warnings))] {
 		verdict.Warnings = append(verdict.Warnings, w.Warning)
 	}
@@ -125,28 +117,4 @@ func shortLine(reason string) string {
 		}
 		return r
 	}, strings.ToValidUTF8(reason[:min(len(reason), maxWarning)], "")))
-}
-
-// AmbiguousYAML begins the reason of a warning about data that other YAML readers see differently than the rule. The warning
-// is no part of the rule's verdict.
-const AmbiguousYAML = "ambiguous YAML: "
-
-// WarnOfAmbiguity is Warn for ambiguous YAML. A validator calls it last, so that its own warnings come first.
-func (c *call) WarnOfAmbiguity(op int, description string) {
-	next := len(c.remarks)
-	c.Warn(op, AmbiguousYAML+description)
-	if next < len(c.remarks) {
-		c.remarks[next].ambiguity = true
-	}
-}
-
-// ambiguitiesLast orders warnings so that those about ambiguous YAML displace no warning of a later rule.
-func ambiguitiesLast(a, b warning) int {
-	switch {
-	case a.ambiguity == b.ambiguity:
-		return 0
-	case a.ambiguity:
-		return 1
-	}
-	return -1
 }

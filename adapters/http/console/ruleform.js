@@ -3,7 +3,7 @@
 import * as api from "./api.js";
 import { Code } from "./code.js";
 import { Dialog } from "./dialog.js";
-import { button, count, element, field, fill, say, table } from "./dom.js";
+import { button, checkbox, count, element, field, fill, say, table } from "./dom.js";
 import { indent, member } from "./json.js";
 import { inform } from "./notice.js";
 import { formatFields } from "./ruleformat.js";
@@ -82,6 +82,7 @@ export async function editRule(name, anonymous = false, space = undefined) {
     field("Excluded paths, such as locks and markers (optional)", "exclude", { rows: 2, value: old?.exclude?.join("\n") }),
     !old?.defaults && element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel, checks?.view, format.view,
     field("Node with parameters for expressions (optional)", "params", { value: old?.params, placeholder: "/limits/{2}" }), old && keptKeys(old),
+    checkbox("Accept a rule that checks less than it seems to (allow_weak)", "allow_weak"),
     say("quiet", old?.mode === "enforce" ? "This rule is enforced, so a change applies to writes at once."
       : old?.mode === "warn" ? "The server accepts every write, and warns of those that break the rule."
         : "In audit mode the server accepts every write, and lists those that the rule would refuse."),
@@ -92,6 +93,7 @@ export async function editRule(name, anonymous = false, space = undefined) {
     name: dialog.field("name").value, paths: patterns("paths"), exclude: patterns("exclude"),
     [kind]: codes[kind].value, message: kind === "cel" && !checks ? dialog.field("message").value : "",
     params: dialog.field("params").value, checks: JSON.parse(checks?.value.trim() || "[]"), ...await format.keys(),
+    allow_weak: dialog.field("allow_weak").checked,
   });
   const attempt = async () => {
     fill(dialog.result);

@@ -3,7 +3,7 @@
 import { element, field } from "./dom.js";
 
 const formats = {
-  "": "JSON or YAML", json: "JSON", yaml: "YAML", "yaml-documents": "YAML with several documents, as a list",
+  "": "As the existing nodes have", json: "JSON", yaml: "YAML", "yaml-documents": "YAML with several documents, as a list",
   toml: "TOML", properties: "Java properties", protobuf: "Protobuf",
 };
 

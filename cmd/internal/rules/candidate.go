@@ -14,8 +14,8 @@ type Candidate func() (admit.Rule, error)
 func (v *Vetting) New(r admit.Rule) Candidate {
 	return func() (admit.Rule, error) {
 		vetted := r
-		v.Check(&vetted)
-		return vetted, nil
+		err := v.Accept(&vetted)
+		return vetted, err
 	}
 }
 

@@ -32,6 +32,16 @@ func FormatWarnings(ctx context.Context, server Requester, all ...*admit.Rule) (
 	return warnings
 }
 
+// SampleFrom lets the vetting take the format of a rule from the nodes on a server.
+func (v *Vetting) SampleFrom(ctx context.Context, server Requester) {
+	v.sample = func(r *admit.Rule) [][]byte {
+		defer timeout.Pause(ctx)()
+		ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
+		defer cancel()
+		return readSample(ctx, server, r)
+	}
+}
+
 // WarnOfFormat adds a warning if the last rule should name a format.
 func (v *Vetting) WarnOfFormat(ctx context.Context, server Requester) {
 	if v.last == nil || v.AllowWeak {

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -41,6 +42,10 @@ func mismatches(r *admit.Rule) []string {
 // RefuseWeak returns an error if a rule checks less than it seems to, even with the key strict.
 func RefuseWeak(r *admit.Rule) error {
 	always, _ := r.Weaknesses()
+	if r.Schema != nil && r.Format == "" {
+		always = slices.Insert(always, 0, `it names no format, so a line such as "404: Not Found" passes as an object of YAML: `+
+			"add --format json or --format yaml ('format: json' in a rule file or a request)")
+	}
 	if len(always) == 0 {
 		return nil
 	}
@@ -64,12 +69,15 @@ func untyped(schema json.RawMessage) []string {
 	return []string{`schema: without "type": "object", all data that is no object passes, such as a line of text`}
 }
 
-// Vetting vets the rule that one command or request writes. It warns of a weak rule and accepts it, as release 0.3.0 did.
+// Vetting vets the rule that one command or request writes.
 type Vetting struct {
-	AllowWeak bool     // the weaknesses give no warnings
+	AllowWeak bool     // the weaknesses give no error and no warnings
 	Strict    bool     // the user has asked for the key strict
 	Edition   int      // that the user has asked for; 0: the default, if the cluster supports it
 	Warnings  []string // about the last rule that was vetted
+
+	sample   func(*admit.Rule) [][]byte // returns values of the rule's nodes; nil: there is no server
+	override string                     // the user's name for AllowWeak; "": the rule is only tried, and may be weak
 
 	madeStrict bool   // the last rule has got the key strict, which it lacked
 	lenient    string // why the rule must do without that key; "" if it need not
@@ -113,7 +121,7 @@ func (v *Vetting) runStrict(write func() error) error {
 	switch reason := reasonOf(err); {
 	case NeedsLevel(err) && strings.Contains(reason, "the key strict"), strings.Contains(reason, `unknown field "strict"`):
 		v.lenient = "the cluster is below feature level 4"
-	case strings.Contains(reason, "x-kubernetes-validations"):
+	case strings.Contains(reason, "x-kubernetes-validations") && v.AllowWeak:
 		v.lenient = "the rule must do without all keywords of OpenAPI and Kubernetes: " + reason
 	default:
 		return err
@@ -135,6 +143,32 @@ func reasonOf(err error) string {
 	}
 	reason, _ := errors.AsType[Invalid](err)
 	return string(reason)
+}
+
+// ForWrite prepares the vetting of a rule that a server is to store. Override is the user's name for AllowWeak.
+func (v *Vetting) ForWrite(ctx context.Context, server Requester, override string) {
+	v.override = override
+	v.SampleFrom(ctx, server)
+}
+
+// Accept gives a rule without a format that of its nodes, and calls Check. After ForWrite, it refuses a weak rule.
+func (v *Vetting) Accept(r *admit.Rule) error {
+	var format string
+	if v.sample != nil {
+		format = r.FormatOfNodes(func() [][]byte { return v.sample(r) })
+	}
+	r.Format = cmp.Or(r.Format, format)
+	v.Check(r)
+	if format != "" {
+		v.Warnings = append(v.Warnings, "the rule gets the format "+format+", which its existing nodes have")
+	}
+	if v.override == "" || v.AllowWeak {
+		return nil
+	}
+	if err := RefuseWeak(r); err != nil {
+		return Invalid(fmt.Sprintf("%v; %s accepts it", err, v.override))
+	}
+	return nil
 }
 
 // Check vets a rule, and remembers its weaknesses.
@@ -172,7 +206,9 @@ func (v *Vetting) Edit(wanted Edits) Change {
 		if err := json.Unmarshal(next, &r); err != nil {
 			return nil, err
 		}
-		v.Check(&r)
+		if err := v.Accept(&r); err != nil {
+			return nil, err
+		}
 		if was := new(Named); json.Unmarshal(current, was) == nil {
 			v.Warnings = append(v.Warnings, surprises(*was, Named{Rule: r})...)
 			if v.Edition == 0 {
@@ -183,7 +219,7 @@ func (v *Vetting) Edit(wanted Edits) Change {
 			}
 			v.madeStrict = v.madeStrict && !was.Strict // a typing error must not switch off what a rule has enforced
 		}
-		if next, err = (Edits{"strict": TrueOrNil(r.Strict), "edition": editionOrNil(&r)}).Apply(next); err != nil {
+		if next, err = (Edits{"format": Quote(r.Format), "strict": TrueOrNil(r.Strict), "edition": editionOrNil(&r)}).Apply(next); err != nil {
 			return nil, err
 		}
 		return s.replace(current, next)

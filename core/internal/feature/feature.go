@@ -111,6 +111,8 @@ const (
 
 	PasswordLogins Feature = 8 // the tokens that a password has created end with that password
 
+	FormatFunctions Feature = 8 // an expression can call all formats of Kubernetes, such as format.uuid
+
 	EmptySpaceRoots Feature = 8 // the removal of a space deletes its root if that is empty and open
 
 	AnonymousKeys Feature = 8 // an ACL entry for etcd's clients lets no client without a login change a key

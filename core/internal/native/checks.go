@@ -24,7 +24,9 @@ func withExpressions(v *validator, r Rule) (sdk.Validator, error) {
 			return nil, fmt.Errorf("schema: %w", err)
 		}
 		if validations != nil {
-			v.then(validations.Reads(), validations.Judge)
+			judgeWith := func(parse parseFunc) judgeFunc { return validations.JudgeWith(r.forSchema(parse)) }
+			v.then(validations.Reads(), judgeWith(r.parse))
+			v.judgesWith = append(v.judgesWith, judgeWith)
 		}
 	}
 	if len(r.Checks) > 0 {
@@ -35,8 +37,9 @@ func withExpressions(v *validator, r Rule) (sdk.Validator, error) {
 		v.oldToWarn, v.paramsToWarn = checks.ReadsOnlyToWarn()
 		v.oldToWarn = v.oldToWarn && v.reads == "none" // the schema may need them too
 		v.then(checks.Reads(), checks.Judge)
+		v.judgesWith = append(v.judgesWith, checks.JudgeWith)
 	}
-	v.warnOfAmbiguities(&r)
+	v.compareReaders(&r)
 	return v, nil
 }
 

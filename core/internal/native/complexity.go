@@ -12,7 +12,7 @@ import (
 // The compiler of schemas takes a time that grows with the square of the subschemas. It also copies a list of all of them
 // for each part that only a reference makes a subschema.
 const (
-	maxSchemaParts  = 10_000 // objects, lists and booleans
+	maxSchemaParts  = 25_000 // objects, lists and booleans
 	maxOtherTargets = 500    // of references that do not lead into $defs or definitions
 )
 
@@ -35,15 +35,9 @@ func CheckNew(r Rule) error {
 			return fmt.Errorf("cel: %w", err)
 		}
 	}
-	text := r.Schema
-	if r.Builtin == "json-schema" {
-		text = r.Settings
-	}
-	document, _ := schema.ParseJSON(text)
-	size := schemaSize{targets: make(map[string]bool)}
-	switch size.add(document, 0); {
+	switch size := sizeOf(r); {
 	case size.parts > maxSchemaParts:
-		return fmt.Errorf("schema: it has %d objects, lists and booleans, and at most %d are allowed", size.parts, maxSchemaParts)
+		return fmt.Errorf("schema: it has %d objects, lists and booleans, and at most %d are allowed: split it into several rules", size.parts, maxSchemaParts)
 	case len(size.targets) > maxOtherTargets:
 		return fmt.Errorf("schema: it refers to more than %d parts outside $defs: move them there", maxOtherTargets)
 	case size.pathBytes > maxPathBytes:
@@ -56,10 +50,28 @@ func CheckNew(r Rule) error {
 
 // schemaSize measures what makes a schema slow to compile.
 type schemaSize struct {
+	bytes        int             // of its text
 	parts        int             // objects, lists and booleans
 	pathBytes    int             // of their paths
 	patternSteps int             // of its regular expressions
 	targets      map[string]bool // of references outside $defs and definitions
+}
+
+func sizeOf(r Rule) *schemaSize {
+	text := r.Schema
+	if r.Builtin == "json-schema" {
+		text = r.Settings
+	}
+	document, _ := schema.ParseJSON(text)
+	size := &schemaSize{targets: make(map[string]bool), bytes: len(text)}
+	size.add(document, 0)
+	return size
+}
+
+// SchemaMemory estimates the bytes that the compiled schemas of a rule keep.
+func SchemaMemory(r Rule) int64 {
+	s := sizeOf(r)
+	return int64(1000*s.parts + 2*s.pathBytes + 100*s.patternSteps + s.bytes)
 }
 
 // add measures a value whose path has so many bytes.

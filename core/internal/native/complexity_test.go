@@ -18,9 +18,9 @@ func TestRulesThatCompileSlowlyAreRefused(t *testing.T) {
 		rule Rule
 		want string
 	}{
-		{Rule{Schema: properties(5000, `{"$ref": "#/$defs/dN"}`)}, ""},
-		{Rule{Schema: properties(20_000, `{}`)}, "it has 20002 objects"},
-		{Rule{Builtin: "json-schema", Settings: properties(20_000, `true`)}, "it has 20002 objects"},
+		{Rule{Schema: properties(20_000, `{"$ref": "#/$defs/dN"}`)}, ""},
+		{Rule{Schema: properties(30_000, `{}`)}, "it has 30002 objects"},
+		{Rule{Builtin: "json-schema", Settings: properties(30_000, `true`)}, "it has 30002 objects"},
 		{Rule{Schema: properties(1000, `{"$ref": "#/x/dN"}`)}, "outside $defs"},
 		{Rule{Schema: []byte(`{"` + strings.Repeat("k", 50_000) + `": ` + string(properties(100, `{}`)) + `}`)}, "use shorter names"},
 		{Rule{Schema: properties(500, `{"pattern": "^[a-z]{1,253}$"}`)}, ""},

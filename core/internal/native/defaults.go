@@ -23,11 +23,7 @@ func LoadWithDefaults(r Rule) (sdk.Validator, error) {
 	if err != nil {
 		return nil, err
 	}
-	compile := schema.Compile
-	if r.Strict {
-		compile = schema.CompileStrict
-	}
-	s, err := compile(r.Schema)
+	s, err := r.compileSchema()
 	if err != nil {
 		return nil, fmt.Errorf("schema: %w", err)
 	}

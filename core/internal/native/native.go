@@ -60,13 +60,17 @@ type Rule struct {
 	Excluded    []sdk.Glob // the exceptions to Globs
 
 	parse func(data []byte) (any, error) // Load sets it
+	crd   map[string]any                 // the schema, if it is from a CustomResourceDefinition
 }
 
 // validator implements sdk.Validator.
 type validator struct {
 	name  string
 	reads string
-	judge func(write *sdk.Write) (fuel uint64, err error)
+	judge judgeFunc
+
+	judgesWith []func(parseFunc) judgeFunc // the parts of judge that can refuse, for any parser
+	memory     uint64                      // estimated bytes of the compiled schema
 
 	oldToWarn, paramsToWarn bool // only checks that warn need these nodes
 }
@@ -83,26 +87,28 @@ func Load(r Rule) (sdk.Validator, error) {
 	r.parse = parse
 	switch {
 	case r.Schema != nil:
-		compile := schema.Compile
-		if r.Strict {
-			compile = schema.CompileStrict
-		}
-		s, err := compile(r.Schema)
+		s, err := r.compileSchema()
 		if err != nil {
 			return nil, fmt.Errorf("schema: %w", err)
 		}
-		c := &schema.Checker{For: func(*sdk.WriteOp) *schema.Schema { return s }, Parse: parse, Fuel: cmp.Or(r.Fuel, schema.DefaultFuel)}
+		c := &schema.Checker{For: func(*sdk.WriteOp) *schema.Schema { return s }, Fuel: cmp.Or(r.Fuel, schema.DefaultFuel)}
 		c.Count = r.Count
 		reads := "none"
 		if c.Ratchet = r.Ratchet; c.Ratchet {
 			reads = "old"
 		}
-		judge := func(write *sdk.Write) (uint64, error) {
-			fuel, err := c.Judge(write)
-			expression.TellFuel(write, fuel, c.Fuel)
-			return fuel, err
+		judgeWith := func(parse parseFunc) judgeFunc {
+			checker := *c
+			checker.Parse = r.forSchema(parse)
+			return func(write *sdk.Write) (uint64, error) {
+				fuel, err := checker.Judge(write)
+				expression.TellFuel(write, fuel, c.Fuel)
+				return fuel, err
+			}
 		}
-		return withExpressions(&validator{name: r.Name, reads: reads, judge: judge}, r)
+		v := &validator{name: r.Name, reads: reads, judge: judgeWith(parse), memory: uint64(SchemaMemory(r))}
+		v.judgesWith = append(v.judgesWith, judgeWith)
+		return withExpressions(v, r)
 	case r.CEL != "" || len(r.Checks) > 0:
 		e, err := expression.Compile(r.expressions())
 		if err != nil {
@@ -110,7 +116,8 @@ func Load(r Rule) (sdk.Validator, error) {
 		}
 		v := &validator{name: r.Name, reads: e.Reads(), judge: e.Judge}
 		v.oldToWarn, v.paramsToWarn = e.ReadsOnlyToWarn()
-		v.warnOfAmbiguities(&r)
+		v.judgesWith = append(v.judgesWith, e.JudgeWith)
+		v.compareReaders(&r)
 		return v, nil
 	}
 	build := builtins[r.Builtin]
@@ -136,6 +143,9 @@ func (v *validator) Reads() string { return v.reads }
 
 // ReadsOnlyToWarn reports whether only checks that warn need the old nodes, and whether only they need the parameters.
 func (v *validator) ReadsOnlyToWarn() (old, params bool) { return v.oldToWarn, v.paramsToWarn }
+
+// Instances returns no instance of a module, and the estimated memory of the schema.
+func (v *validator) Instances() (count int, bytes uint64) { return 0, v.memory }
 
 // Validate implements sdk.Validator.
 func (v *validator) Validate(ctx context.Context, write sdk.Write) error {

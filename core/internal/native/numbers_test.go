@@ -29,7 +29,7 @@ func TestExpressionsRoundNoInteger(t *testing.T) {
 		// Earlier releases have made a double of such a number, and their rules keep working.
 		{huge, next, "new.n > 0 && new.n < 1e30 && new.n * 1.5 > old.n && 0.5 + new.n > 1.0 && type(new.n) == double"},
 		{huge, next, "(new.n - old.n) / 2.0 == 0.5 && old.n / (new.n + new.n) > 0.4 && new.n / 1e22 < 11"},
-		{"1", "1e23", "new.n == 1e23 && new.n + 1.0 > 1"},
+		{"1", "1.0e+23", "new.n == 1e23 && new.n + 1.0 > 1"},
 		{"1", huge, "new.n <= 1e23 && new.n == 1e23 && new.n in [1e23] && !(1e23 < new.n) && new.n - 1e23 == 0.0 && new.n + 1 > 1e23"},
 		{"1", huge + "0000000", "!(new.n < 1e30) && new.n - 1 < 1e30 && -new.n == -1e30 && new.n < double('Infinity')"},
 		{"1", huge, "'%f %e'.format([new.n, new.n]) == '%f %e'.format([1e23, 1e23]) && '%s'.format([[new.n]]) == '%s'.format([[1e23]])"},

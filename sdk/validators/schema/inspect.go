@@ -23,12 +23,13 @@ func Inspect(text []byte) (unchecked, onlyStrict []string) {
 		}
 	}
 	restricted := false
+	root, _ := document.(map[string]any)
 	for s := range reached {
 		place, value := sourceOf(s, document)
 		source, _ := value.(map[string]any)
 		restricted = restricted || value == nil || value == false || restricts(source)
 		for key := range source {
-			if why := in.ignored(s, source, place, key); why != "" {
+			if why := in.ignored(s, source, place, key); why != "" && (key != "format" || root[CRDKeyword] != true) {
 				unchecked = append(unchecked, fmt.Sprintf("%s/%s: %s", place, key, why))
 			}
 		}

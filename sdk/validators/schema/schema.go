@@ -53,19 +53,28 @@ func (noLoader) Load(string) (any, error) {
 
 // Compile compiles a schema in JSON. Without the keyword $schema it is of draft 2020-12. The error is one line that names
 // the place of the mistake.
-func Compile(text []byte) (*Schema, error) { return prepare(text, false) }
+func Compile(text []byte) (*Schema, error) { return prepare(text, false, nil) }
 
 // CompileStrict is Compile for a schema that also checks the keywords and formats of OpenAPI and Kubernetes, such as
 // nullable, int32 and x-kubernetes-list-type. It leaves x-kubernetes-validations to the caller.
-func CompileStrict(text []byte) (*Schema, error) { return prepare(text, true) }
+func CompileStrict(text []byte) (*Schema, error) { return prepare(text, true, nil) }
 
-func prepare(text []byte, strict bool) (*Schema, error) {
+// CRDKeyword is true at the root of a schema that comes from a CustomResourceDefinition of Kubernetes.
+const CRDKeyword = "x-grove-crd"
+
+// CompileCRD is CompileStrict with the caller's test for the formats of strings.
+func CompileCRD(text []byte, fits func(format, text string) bool) (*Schema, error) {
+	return prepare(text, true, fits)
+}
+
+func prepare(text []byte, strict bool, fits func(format, text string) bool) (*Schema, error) {
 	s, document, reached, err := compile(text)
 	for each := range reached {
 		if strict {
 			_, value := sourceOf(each, document)
 			source, _ := value.(map[string]any)
 			tighten(each, source)
+			replaceFormat(each, source, fits)
 		}
 		replaceComparisons(each)
 	}

@@ -93,10 +93,27 @@ func tighten(s subschema, source map[string]any) (keyword string) {
 	case source[listType] == "map" && len(keys) > 0:
 		s.Extensions, keyword = append(s.Extensions, newUniqueKeys(s, keys)), listType
 	}
+	if source[CRDKeyword] == true {
+		keyword = CRDKeyword
+	}
 	if source[validations] != nil {
 		return validations
 	}
 	return keyword
+}
+
+// replaceFormat makes a subschema check the format of a string with fits, unless that is nil.
+func replaceFormat(s subschema, source map[string]any, fits func(format, text string) bool) {
+	name, _ := source["format"].(string)
+	if fits == nil || name == "" || strings.Contains(name, "int") && strictFormats[name] != nil {
+		return
+	}
+	s.Format = &jsonschema.Format{Name: name, Validate: func(value any) error {
+		if text, ok := value.(string); ok && !fits(name, text) {
+			return errors.New("Kubernetes refuses it")
+		}
+		return nil
+	}}
 }
 
 // uniqueKeys checks that no two objects in a list agree in all of some fields.

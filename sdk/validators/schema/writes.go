@@ -135,7 +135,7 @@ func parseForms(settings []byte, strict bool) (forms []form, err error) {
 
 func newForm(pattern string, text []byte, strict bool) (f form, err error) {
 	if f.glob, err = sdk.ParseGlob(pattern); err == nil {
-		f.schema, err = prepare(text, strict)
+		f.schema, err = prepare(text, strict, nil)
 	}
 	return f, err
 }

@@ -31,6 +31,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 		Args:  cli.RangeArgs(1, 1),
 		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
 			v.Edition = from.edition
+			v.ForWrite(ctx, c, "--allow-weak")
 			wanted, m, err := from.read(ctx)
 			switch {
 			case err != nil:

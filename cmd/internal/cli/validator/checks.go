@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -59,28 +58,11 @@ func (c *checkFlags) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&c.params, "params", "", "for --cel and --module: `PATH` of the node with parameters; {1}, {2} are components of the written path")
 }
 
-// repeatedMessages returns how often --message is given, if that is more than once for at most one expression. The last
-// one then counts, as in release 0.3.0.
-func (c *checkFlags) repeatedMessages() int {
-	count := map[string]int{}
-	for _, flag := range c.given {
-		count[flag.name]++
-	}
-	if count["message"] < 2 || count["cel"] > 1 || count["warning"] > 0 {
-		return 0
-	}
-	return count["message"]
-}
-
 // checks pairs each expression with the text behind it. The only text may also stand before the only expression, or alone.
 func (c *checkFlags) checks() (list []admit.Check, err error) {
 	given, described := c.given, false
 	if c.removesAll() {
 		return nil, nil
-	}
-	if c.repeatedMessages() > 0 {
-		last := givenFlag{"message", checkFlag{c, "message"}.String()}
-		given = append(slices.DeleteFunc(slices.Clone(given), func(f givenFlag) bool { return f.name == "message" }), last)
 	}
 	if len(given) == 1 && given[0].name == "message" {
 		return []admit.Check{{Message: given[0].value}}, nil

@@ -19,7 +19,7 @@ func Commands(env *cli.Env) []*cobra.Command {
 }
 
 func validatorCommand(env *cli.Env) *cobra.Command {
-	return warnOfRepeats(env.Out, cli.Parent(
+	return refuseRepeats(cli.Parent(
 		&cobra.Command{Use: "validator", Aliases: []string{"rule"}, Short: "Manage validators, which check writes, and the rules that apply them to paths (alias: rule)"},
 		installCommand(env), upgradeCommand(env), rollbackCommand(env), modeCommand(env), removeCommand(env),
 		applyCommand(env), exportCommand(env), listCommand(env), showCommand(env), statusCommand(env), denialsCommand(env),

@@ -19,7 +19,7 @@ type formatFlags struct {
 }
 
 func (f *formatFlags) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&f.name, "format", "", "for --schema and --cel: the data must be toml, properties, protobuf, yaml-documents, or one of json and yaml (default either)")
+	flags.StringVar(&f.name, "format", "", "for --schema and --cel: json, yaml, yaml-documents, toml, properties or protobuf (default: json or yaml, as the existing nodes have)")
 	flags.StringVar(&f.descriptorsFile, "descriptors", "", "for --format protobuf: `FILE` from 'protoc --include_imports -o FILE'")
 	flags.StringVar(&f.messageType, "message-type", "", "for --format protobuf: full `NAME` of the message, such as shop.Service")
 }

@@ -17,7 +17,7 @@ func TestWarningsAboutFormatsFailNoTest(t *testing.T) {
 		"a" + rulefolder.Suffix: "{paths: [/a], format: properties, cel: new.debug != true}",
 		"b" + rulefolder.Suffix: "{paths: [/b], format: yaml, cel: new.tls != false}",
 		"c" + rulefolder.Suffix: "{paths: [/c], format: toml, schema: {required: [a]}}",
-		"b.cases.yaml":          "cases: [{create: /b, data: 'tls: off', expect: admit}]",
+		"b.cases.yaml":          "cases: [{create: /b, data: 'tls: off', expect: deny, reason: line 1}]",
 	} {
 		if err := os.WriteFile(filepath.Join(directory, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
@@ -28,8 +28,7 @@ func TestWarningsAboutFormatsFailNoTest(t *testing.T) {
 	cmd.SetArgs([]string{"-f", directory})
 	err := cmd.ExecuteContext(t.Context())
 	got := stderr.String()
-	if err != nil || strings.Count(got, "\n") != 3 || !strings.Contains(got, `new.debug != "true"`) ||
-		!strings.Contains(got, "case 1: /b: ambiguous YAML: line 1: off") {
+	if err != nil || strings.Count(got, "\n") != 2 || !strings.Contains(got, `new.debug != "true"`) {
 		t.Errorf("%v\n%s", err, got)
 	}
 }

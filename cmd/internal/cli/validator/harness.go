@@ -17,7 +17,7 @@ type harness struct {
 	shared, own layer  // the nodes of all cases, and those that the current one adds or replaces
 	keyRoot     string // of etcd's keys; "": the usual one
 
-	warnings []string // about ambiguous YAML and fuel in the cases so far; they change no result
+	warnings []string // about fuel in the cases so far; they change no result
 }
 
 // layer holds nodes by their paths, and the names of the children of each path.

@@ -122,6 +122,7 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 			return err
 		}
 		r.name = in.Name
+		in.vetting.ForWrite(ctx, c, "--allow-weak")
 		return in.impact.change(ctx, env, c, r, func() error { return in.commit(ctx, env, c, r) })
 	})
 }

@@ -115,6 +115,7 @@ func (tr *dryRun) load(ctx context.Context, out *cli.Output, c *client.Client, f
 	if len(tr.Paths) == 0 {
 		tr.Paths = []string{"/**"}
 	}
+	tr.vetting.SampleFrom(ctx, c)
 	r, err := tr.source.candidate(ctx, tr.Rule, &tr.vetting)
 	if err != nil {
 		return cfg, err

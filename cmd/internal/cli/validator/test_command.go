@@ -176,9 +176,6 @@ func (h *harness) mismatch(ctx context.Context, index int, w *testCase) (string,
 		return "", err
 	}
 	verdict, fault := h.judge(ctx, w.identities(), op)
-	for _, warning := range rehearse.TakeAmbiguities(&verdict) {
-		h.warnings = append(h.warnings, caseTitle(index, w)+": "+warning.Path+": "+warning.Reason)
-	}
 	if fuel := h.rule.Fuel(); fault == nil && fuel.Share() > 0.5 {
 		h.warnings = append(h.warnings, fmt.Sprintf("%s: needs more than half of its fuel (%d of %d), so a larger write may fail",
 			caseTitle(index, w), fuel.Used, fuel.Limit))

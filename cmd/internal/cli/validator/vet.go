@@ -20,7 +20,7 @@ type vetting struct {
 }
 
 func (v *vetting) addFlag(flags *pflag.FlagSet) {
-	flags.BoolVar(&v.AllowWeak, "allow-weak", false, "do not warn of a rule that checks less than it seems to")
+	flags.BoolVar(&v.AllowWeak, "allow-weak", false, allowWeakUsage)
 }
 
 // run calls write, which vets a rule and stores it, and prints the warnings.

@@ -14,13 +14,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/grove-coordination/grove/sdk/validators/schema"
 )
 
 // Reader returns the content of a file as JSON.
 type Reader func(file string) (json.RawMessage, error)
 
 // Schema returns a schema that refers only to itself. Name is a file, optionally with # and a JSON pointer to the schema in
-// it. The file can be a CustomResourceDefinition of Kubernetes. A file that needs no other one is returned as it is.
+// it. The file can be a CustomResourceDefinition of Kubernetes. A small file that needs no other one is returned as it is.
 func Schema(name string, read Reader) (json.RawMessage, error) {
 	fragment := ""
 	if _, err := os.Stat(name); err != nil {
@@ -38,16 +40,20 @@ func Schema(name string, read Reader) (json.RawMessage, error) {
 	if b.draft < 2019 {
 		b.folder = "definitions"
 	}
+	b.fromCRD = field(main.value, "kind") == "CustomResourceDefinition"
 	result := b.copyAll()
 	switch {
 	case b.err != nil:
 		return nil, b.err
-	case len(b.files) == 1 && b.root.pointer == "":
+	case len(b.files) == 1 && b.root.pointer == "" && (len(main.text) <= maxAnnotated || b.doubt != nil):
 		return main.text, nil
 	case b.doubt != nil:
 		return nil, b.doubt
 	}
 	if object, ok := result.(map[string]any); ok {
+		if b.fromCRD {
+			object[schema.CRDKeyword] = true
+		}
 		if draft := field(main.value, "$schema"); draft != nil {
 			object["$schema"] = draft
 		}
@@ -55,8 +61,20 @@ func Schema(name string, read Reader) (json.RawMessage, error) {
 			object[b.folder] = b.definitions
 		}
 	}
+	text, err := json.Marshal(result)
+	if len(text) <= maxAnnotated {
+		return text, err
+	}
+	for _, object := range b.copies {
+		maps.DeleteFunc(object, func(key string, _ any) bool { return annotation.MatchString(key) })
+	}
 	return json.Marshal(result)
 }
+
+// A schema of more than maxAnnotated bytes loses its annotations, so that it fits into a node beside its previous version.
+const maxAnnotated = 256 << 10
+
+var annotation = regexp.MustCompile(`^(title|description|markdownDescription|examples|\$comment|_metadata|x-(intellij|taplo|tombi).*)$`)
 
 // bundler copies a schema, and each target of its references into its definitions.
 type bundler struct {
@@ -67,6 +85,8 @@ type bundler struct {
 	names       map[place]string
 	definitions map[string]any
 	todo        []place
+	copies      []map[string]any // all subschemas of the result
+	fromCRD     bool
 
 	err   error // the first file that cannot be read
 	doubt error // the first reference that cannot be copied; the server judges that of a single file
@@ -107,6 +127,10 @@ func (b *bundler) copy(value any, at place) any {
 			}
 		}
 		b.modernize(object, at.file.draft)
+		if b.fromCRD && object["nullable"] == true {
+			spareNull(object)
+		}
+		b.copies = append(b.copies, object)
 		return object
 	}
 	return value

@@ -96,3 +96,26 @@ func TestWhatCannotBeBundledIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestANullablePartOfACRDAcceptsNull(t *testing.T) {
+	text, err := Schema("crd.json", func(string) (json.RawMessage, error) {
+		return []byte(`{"kind": "CustomResourceDefinition", "spec": {"versions": [{"name": "v1", "schema": {"openAPIV3Schema":
+			{"nullable": true, "x-kubernetes-int-or-string": true, "anyOf": [{"type": "integer"}, {"type": "string"}]}}}]}}`), nil
+	})
+	if err != nil || !strings.Contains(string(text), schema.CRDKeyword) {
+		t.Fatalf("%s, %v", text, err)
+	}
+	s, err := schema.CompileStrict(text)
+	if err != nil || s.Check(nil) != "" || s.Check(true) == "" {
+		t.Errorf("%s, %v", text, err)
+	}
+}
+
+func TestALargeSchemaLosesOnlyItsAnnotations(t *testing.T) {
+	text, err := Schema("large.json", func(string) (json.RawMessage, error) {
+		return []byte(`{"properties": {"title": {"description": "` + strings.Repeat("x", maxAnnotated) + `", "const": {"title": 1}}}}`), nil
+	})
+	if want := `{"properties":{"title":{"const":{"title":1}}}}`; err != nil || string(text) != want {
+		t.Errorf("%.200s, %v", text, err)
+	}
+}

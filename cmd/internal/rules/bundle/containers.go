@@ -68,3 +68,17 @@ func (f *file) versionOfCRD(wanted string) (place, error) {
 	}
 	return found[0], nil
 }
+
+// spareNull rewrites a nullable part of a CRD, because Kubernetes applies none of its branches to null.
+func spareNull(object map[string]any) {
+	branches := map[string]any{}
+	for _, key := range []string{"allOf", "anyOf", "oneOf", "not"} {
+		if object[key] != nil {
+			branches[key] = object[key]
+			delete(object, key)
+		}
+	}
+	if len(branches) > 0 {
+		object["if"], object["else"] = map[string]any{"type": "null"}, branches
+	}
+}

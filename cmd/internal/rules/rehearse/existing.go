@@ -17,8 +17,6 @@ type existing struct {
 	tree   *earlier
 	create sdk.Op // that would make the node as it is
 	stat   sdk.Stat
-
-	ambiguities []sdk.Warning // about its data; they are no objection
 }
 
 // verdict returns the rule's objection to the node. Undecided means that there is none, but that this depends on the past.
@@ -183,11 +181,7 @@ func (e *existing) ask(ctx context.Context, who []sdk.Identity, op *sdk.Op, unkn
 	}
 	e.unknown = unknown
 	defer func() { e.unknown = admit.Unknown{} }()
-	verdict, fault := e.Judge(ctx, e.tree, 0, who, op)
-	if taken := TakeAmbiguities(&verdict); taken != nil {
-		e.ambiguities = taken
-	}
-	return verdict, fault
+	return e.Judge(ctx, e.tree, 0, who, op)
 }
 
 // severity orders verdicts.

@@ -146,7 +146,6 @@ var callerVariable = regexp.MustCompile(`(^|[^.\w])caller\b`)
 
 // needsCaller reports whether a verdict may rest on the client's identities, which the change log does not have.
 func (r *Rehearsal) needsCaller(verdict admit.Verdict) bool {
-	TakeAmbiguities(&verdict)
 	refused := verdict.Refusal != nil
 	return (refused || len(verdict.Warnings) > 0) && (r.rule.Builtin == "owner" || callerVariable.MatchString(r.rule.CEL) ||
 		slices.ContainsFunc(r.rule.Checks, func(c admit.Check) bool { return c.Warn != refused && callerVariable.MatchString(c.CEL) }))

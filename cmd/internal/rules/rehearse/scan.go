@@ -118,7 +118,6 @@ func (r *Rehearsal) scanNode(ctx context.Context, source Source, created creatio
 	tree := &earlier{live: live{ctx: ctx, source: source, hidden: path}, zxid: stat.Mzxid, created: created}
 	node := existing{Rehearsal: r, tree: tree, create: *op, stat: stat}
 	verdict, undecided := node.verdict(ctx)
-	verdict.Warnings = append(verdict.Warnings, node.ambiguities...)
 	if err := cmp.Or(ctx.Err(), node.tree.err, r.stage.keys.err); err != nil || r.stage.keys.deleted == path {
 		return err
 	}

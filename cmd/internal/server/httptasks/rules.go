@@ -68,14 +68,17 @@ func (Rules) Install(ctx context.Context, c http.Caller, r *http.Rule) error {
 		return err
 	}
 	return vetted(ctx, c, r, func(v *rules.Vetting) error {
-		v.Check(&rule)
+		if err := v.Accept(&rule); err != nil {
+			return err
+		}
 		return rules.Add(ctx, &session{caller: c}, rules.Named{Name: r.Name, Rule: rule})
 	})
 }
 
 // vetted calls write, which vets a rule and stores it, and passes the warnings on to the client.
 func vetted(ctx context.Context, c http.Caller, r *http.Rule, write func(*rules.Vetting) error) error {
-	var v rules.Vetting
+	v := rules.Vetting{AllowWeak: r.AllowWeak}
+	v.ForWrite(ctx, &session{caller: c}, "allow_weak")
 	err := v.Run(func() error { return write(&v) })
 	if err == nil {
 		v.WarnOfEdition(ctx, &session{caller: c})
@@ -142,7 +145,8 @@ func candidateOf(ctx context.Context, s *session, r *http.Rule, v *rules.Vetting
 
 // Try implements http.Rules. It judges the nodes as --dry-run does, even with a rule in the mode off.
 func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial, error) {
-	source, v := newReadable(ctx, c), new(rules.Vetting)
+	source, v := newReadable(ctx, c), &rules.Vetting{AllowWeak: r.AllowWeak}
+	v.ForWrite(ctx, &source.session, "allow_weak")
 	candidate, err := candidateOf(ctx, &source.session, r, v)
 	if err != nil {
 		return nil, err

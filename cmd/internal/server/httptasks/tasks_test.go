@@ -325,14 +325,24 @@ func TestRules(t *testing.T) {
 	})
 }
 
-// Release 0.3.0 has installed weak rules, so they get a warning and no refusal.
-func TestWeakRulesGetWarnings(t *testing.T) {
+func TestAWeakRuleNeedsAllowWeak(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		c := start(t)
-		for i, write := range []func(context.Context, http.Caller, *http.Rule) error{Rules{}.Install, Rules{}.Rewrite} {
+		try := func(ctx context.Context, c http.Caller, r *http.Rule) error {
+			_, err := Rules{}.Try(ctx, c, r)
+			return err
+		}
+		for i, write := range []func(context.Context, http.Caller, *http.Rule) error{try, Rules{}.Install, Rules{}.Rewrite} {
 			rule := &http.Rule{Name: "r", Paths: []string{"/a"}, Schema: `{"type": "integer", "maxLength": 5}`}
-			if err := write(t.Context(), c, rule); err != nil || !strings.Contains(strings.Join(rule.Warnings, ""), "maxLength") {
-				t.Errorf("write %d: %v, %q", i, err, rule.Warnings)
+			err := write(t.Context(), c, rule)
+			for _, want := range []string{"names no format", "maxLength", "allow_weak accepts it"} {
+				if err == nil || !strings.Contains(err.Error(), want) {
+					t.Errorf("write %d: got %v, want %q", i, err, want)
+				}
+			}
+			rule.AllowWeak = true
+			if err := write(t.Context(), c, rule); err != nil {
+				t.Errorf("write %d: %v", i, err)
 			}
 		}
 	})

@@ -8,7 +8,7 @@ const maxCandidate = 64
 // endsWord marks the bytes that can stand next to a plain scalar of one word.
 var endsWord = [256]bool{' ': true, '\t': true, '\r': true, '\n': true, ',': true, '[': true, ']': true, '{': true, '}': true}
 
-// mayBeAmbiguous reports whether YAML has a word that may be an ambiguous scalar. It allocates nothing.
+// mayBeAmbiguous reports whether YAML has a merge key, or a word that may be an ambiguous scalar. It allocates nothing.
 func mayBeAmbiguous(data []byte) bool {
 	data = withoutBOM(data)
 	canBegin := true // a scalar can begin at the next word, which is not so within a sentence
@@ -26,7 +26,7 @@ func mayBeAmbiguous(data []byte) bool {
 			}
 		}
 		word, isKey := bytes.CutSuffix(data[start:i], []byte(":"))
-		if canBegin && isCandidate(word, isKey) {
+		if canBegin && (!isKey && isCandidate(word) || string(word) == "<<") {
 			return true
 		}
 		canBegin = isKey || word[0] == '-' || word[0] == '?' || word[0] == '&'
@@ -35,12 +35,12 @@ func mayBeAmbiguous(data []byte) bool {
 }
 
 // isCandidate reports whether a word is a boolean of YAML 1.1, or may be a number that is no plain decimal.
-func isCandidate(word []byte, isKey bool) bool {
+func isCandidate(word []byte) bool {
 	if len(word) == 0 || len(word) > maxCandidate {
 		return false
 	}
-	if word[0] > '9' { // the keys y and n are common, and most readers keep them
-		return len(word) <= len("yes") && (len(word) > 1 || !isKey) && booleans11[string(word)] != ""
+	if word[0] > '9' {
+		return len(word) <= len("yes") && booleans11[string(word)] != nil
 	}
 	digits := bytes.TrimLeft(word, "+-")
 	if len(digits) < 2 || digits[0] != '.' && (digits[0] < '0' || digits[0] > '9') {

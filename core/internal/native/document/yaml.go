@@ -20,7 +20,11 @@ import (
 // Aliases may add this many values, and bytes of text, to those that the data spells out.
 const maxAliased = 1 << 20
 
-func parseYAML(data []byte) (any, error) {
+func parseYAML(data []byte) (any, error) { return newConverter(data).document(data) }
+
+func parseYAMLDocuments(data []byte) (any, error) { return newConverter(data).documents(data) }
+
+func (c *converter) document(data []byte) (any, error) {
 	if err := checkUTF8(data); err != nil {
 		return nil, err
 	}
@@ -35,16 +39,16 @@ func parseYAML(data []byte) (any, error) {
 	case !errors.Is(err, io.EOF):
 		return nil, yamlError(data, err)
 	}
-	return newConverter(data).value(root.Content[0], 0)
+	return c.value(root.Content[0], 0)
 }
 
-// parseYAMLDocuments returns the list of the documents. It leaves out empty ones, as after a last "---".
-func parseYAMLDocuments(data []byte) (any, error) {
+// documents returns the list of the documents. It leaves out empty ones, as after a last "---".
+func (c *converter) documents(data []byte) (any, error) {
 	if err := checkUTF8(data); err != nil {
 		return nil, err
 	}
 	var list []any
-	decoder, c := yaml.NewDecoder(bytes.NewReader(asYAML11(data))), newConverter(data)
+	decoder := yaml.NewDecoder(bytes.NewReader(asYAML11(data)))
 	for {
 		var root yaml.Node
 		switch err := decoder.Decode(&root); {
@@ -85,6 +89,10 @@ func yamlError(data []byte, err error) error {
 type converter struct {
 	room  int        // for values and bytes of text
 	alias *yaml.Node // the outermost one that is being expanded, or nil
+
+	dialect yamlDialect // of another reader, if it has a name
+	last    int64       // see Reader
+	found   []Difference
 }
 
 func newConverter(data []byte) *converter {
@@ -103,7 +111,8 @@ func (c *converter) value(n *yaml.Node, depth int) (any, error) {
 		c.alias = outer
 		return value, err
 	case n.Kind == yaml.ScalarNode:
-		return scalar(n)
+		own, err := scalar(n)
+		return c.inDialect(n, own), err
 	case depth == schema.MaxDepth:
 		return nil, fmt.Errorf("line %d: %w", n.Line, schema.ErrTooDeep)
 	case n.Kind == yaml.MappingNode:
@@ -132,11 +141,13 @@ func (c *converter) mapping(n *yaml.Node, depth int) (any, error) {
 			return nil, err
 		case key.Kind != yaml.ScalarNode:
 			return nil, fmt.Errorf("line %d: a key must be a text or a number", key.Line)
-		case key.ShortTag() == "!!merge" && isList:
-			merged = append(merged, list...)
 		case key.ShortTag() == "!!merge":
-			merged = append(merged, value)
-		case twice:
+			if !isList {
+				list = []any{value}
+			}
+			c.mergeOver(object, key, merged, list)
+			merged = append(merged, list...)
+		case twice && !c.dialect.lateMerges: // there, a merge may have set the key
 			return nil, fmt.Errorf("line %d: the mapping has the key %.100q twice", key.Line, key.Value)
 		default:
 			object[key.Value] = value

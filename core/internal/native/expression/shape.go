@@ -10,6 +10,7 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
+	"k8s.io/kube-openapi/pkg/validation/strfmt"
 )
 
 // shape is a part of a schema, as x-kubernetes-validations need it.
@@ -117,6 +118,9 @@ func (s *shape) typedObject(value map[string]any, fuel *tank, depth int) map[str
 	return object
 }
 
+// crdDuration replaces the format duration in a CRD, where it also has days and weeks.
+const crdDuration = "duration of a CRD"
+
 func typedText(text, format string) (any, error) {
 	switch format {
 	case "date-time":
@@ -125,6 +129,8 @@ func typedText(text, format string) (any, error) {
 		return time.Parse(time.DateOnly, text)
 	case "duration":
 		return time.ParseDuration(text)
+	case crdDuration:
+		return strfmt.ParseDuration(text)
 	case "byte":
 		return base64.StdEncoding.DecodeString(text)
 	}

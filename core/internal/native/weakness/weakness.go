@@ -1,5 +1,5 @@
 // Package weakness finds the ways in which a valid rule checks less than it seems to. The server runs such a rule as it
-// always has: the command that installs rules warns of it, and grove doctor names it.
+// always has: the commands that install rules refuse it, and grove doctor names it.
 package weakness
 
 import (

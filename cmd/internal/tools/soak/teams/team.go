@@ -130,5 +130,5 @@ func (t *team) addSpace() error {
 func (t *team) grant() command { return command{"user", "grant", t.name, t.name + ".owner"} }
 
 func (t *team) installRule() command {
-	return t.asOwner("validator", "install", t.rule(), "--path", t.node("*"), "--schema", t.all.schemaFile(), "--defaults")
+	return t.asOwner("validator", "install", t.rule(), "--path", t.node("*"), "--format", "json", "--schema", t.all.schemaFile(), "--defaults")
 }
