@@ -196,6 +196,7 @@ restoreAbove: ""
 survivor:
   inspect: ""     # a stopped member, whose last log entry a job prints
   rescue: ""      # a stopped member, which a job makes a new cluster that retires the old members
+  stopped: []     # the other members, when you know that their pods no longer run
   salvage: false  # lets the rescue drop the writes after damage in the log
   retired: false  # lets the rescue accept a member of a retired cluster, to undo a mistaken rescue
 # A stopped member, whose data a job only saves on the volume of the backups.

@@ -42,7 +42,8 @@ spec:
           {{- if $survivor.inspect }}
           args: [backup, verify, /var/lib/grove, --config=/etc/grove/koanf.yaml]
           {{- else }}
-          args: [backup, rescue, --config=/etc/grove/koanf.yaml{{ if $survivor.salvage }}, --salvage{{ end }}{{ if $survivor.retired }}, --retired{{ end }}]
+          args: [backup, rescue, --config=/etc/grove/koanf.yaml{{ if $survivor.salvage }}, --salvage{{ end }}{{ if $survivor.retired }}, --retired{{ end }}
+            {{- range $survivor.stopped }}, {{ print "--stopped=" . | quote }}{{ end }}]
           {{- end }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/grove}

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,7 +24,10 @@ import (
 )
 
 // rescueOptions holds the flags that relax the checks of a rescue.
-type rescueOptions struct{ force, salvage, retired bool }
+type rescueOptions struct {
+	force, salvage, retired bool
+	stopped                 []string
+}
 
 func backupRescueCommand(env *cli.Env) *cobra.Command {
 	var file string
@@ -47,7 +52,8 @@ func backupRescueCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "read the settings of the member from this `FILE`; default: ./koanf.yaml, if it exists")
-	cmd.Flags().BoolVar(&options.force, "force", false, "rescue although the peer address of another member accepts connections")
+	cmd.Flags().BoolVar(&options.force, "force", false, "do not check that the other members have stopped")
+	cmd.Flags().StringSliceVar(&options.stopped, "stopped", nil, "`MEMBER`s that cannot be reached, and whose machines you know to be off or fenced")
 	cmd.Flags().BoolVar(&options.salvage, "salvage", false, "if the log is damaged, keep what lies before the damage, and drop the later writes")
 	cmd.Flags().BoolVar(&options.retired, "retired", false, "accept a member of a retired cluster, to undo a mistaken rescue")
 	settings.VisitAll(func(f *pflag.Flag) { f.Hidden = true })
@@ -59,18 +65,24 @@ func backupRescueCommand(env *cli.Env) *cobra.Command {
 const peerDialTimeout = 5 * time.Second
 
 var errMemberRuns = errors.New("another member is running")
+var errMemberMayRun = errors.New("may be running behind a network partition")
 
-// requireStopped returns an error if a member accepts connections. That member may have a quorum and newer writes, or may
-// have been rescued already.
-func requireStopped(ctx context.Context, members []cluster.Member) error {
-	dialing, cancel := context.WithTimeout(ctx, peerDialTimeout)
+// requireStopped returns an error unless each member refuses connections, or is out of reach and in confirmed. A member that
+// runs may have a quorum and newer writes, or may have been rescued already.
+func requireStopped(ctx context.Context, members []cluster.Member, confirmed []string) error {
+	deadline := time.Now().Add(peerDialTimeout)
+	dialing, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	running := make([]error, len(members))
+	running, silent := make([]error, len(members)), make([]error, len(members))
 	var dials sync.WaitGroup
 	for i, m := range members {
 		dials.Go(func() {
 			conn, err := network.Dial(dialing, m.Addr, nil)
 			if err != nil {
+				// If a host has several addresses, the error is that of the first, although another may have timed out.
+				if (!errors.Is(err, syscall.ECONNREFUSED) || !time.Now().Before(deadline)) && !slices.Contains(confirmed, m.ID) {
+					silent[i] = fmt.Errorf("%s %w (%v): make sure that its machine is off or fenced, and then add %[1]s to --stopped", m.ID, errMemberMayRun, err)
+				}
 				return
 			}
 			_ = conn.Close() // nothing was sent
@@ -79,7 +91,7 @@ func requireStopped(ctx context.Context, members []cluster.Member) error {
 		})
 	}
 	dials.Wait()
-	return cmp.Or(ctx.Err(), cmp.Or(running...))
+	return cmp.Or(ctx.Err(), cmp.Or(running...), cmp.Or(silent...))
 }
 
 // rescue rescues the member that a configuration describes.
@@ -110,14 +122,14 @@ func rescue(ctx context.Context, env *cli.Env, from config.Sources, options resc
 		return backupError(keyError(cfg.Keys.Setting(), err), exitKey)
 	}
 	if !options.force {
-		r.CheckOthers = func(others []cluster.Member) error { return requireStopped(ctx, others) }
+		r.CheckOthers = func(others []cluster.Member) error { return requireStopped(ctx, others, options.stopped) }
 	}
 	if options.salvage {
 		r.Salvage = func(warning string) { printWarnings(env.Out, []string{warning}) }
 	}
 	done, err := r.Run()
 	switch {
-	case errors.Is(err, errMemberRuns):
+	case errors.Is(err, errMemberRuns), errors.Is(err, errMemberMayRun):
 		return cli.Fail(err)
 	case err != nil && offline.IsDamage(err):
 		advice := "Rescue another member, or restore a backup"
