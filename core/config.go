@@ -37,6 +37,8 @@ type Config struct {
 	Clients  string           // host:port where clients find this node, for /zookeeper/config; "": none there
 	Serves   string           // host:port where this node listens for clients, told to those who ask for the members' state
 
+	VotersFile string // outside Dir: the node notes its voters there, and founds no cluster of one if it names others; "": none
+
 	Pods *cluster.StatefulSet // instead of Members and Join: the members follow this StatefulSet; may be nil
 
 	// ElectionTimeout is how long the leader may be silent before an election begins: from 100ms to 5s, by default 500ms.

@@ -158,7 +158,7 @@ func Open(cfg Config) (*Node, error) {
 	opened, err := replica.Open(replica.Config{
 		HeartbeatTimeout: silence, ElectionTimeout: silence, LeaseTimeout: silence / 10 * 9, Scale: cfg.scale(),
 		ID: cfg.ID, Listen: cmp.Or(cfg.Peer, "127.0.0.1:0"), Listener: cfg.PeerListener, Dir: cfg.Dir, TLS: cfg.PeerTLS,
-		Members: cfg.Members, Join: cfg.Join, Observer: cfg.Observer, GiveUp: cfg.GiveUp, Level: FeatureLevel, Serves: cfg.Serves,
+		Members: cfg.Members, VotersFile: cfg.VotersFile, Join: cfg.Join, Observer: cfg.Observer, GiveUp: cfg.GiveUp, Level: FeatureLevel, Serves: cfg.Serves,
 		LowSpace: cfg.MinFree, Pause: n.room.pause, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Calls: questions(n), Link: cfg.Link,

@@ -132,7 +132,8 @@ comes '…of another cluster uses this prefix…'"""
         assert re.search("^leader: +n[24]", status, re.MULTILINE) and "no quorum" not in status, status
 
         inspect, rescue, _ = guide("rescue", "Rescue one member")
-        n1.run(inspect + renamed(rescue, {"n3": "n1"}))
+        n1.run(f"{inspect}{rescue.split(' --stopped')[0].strip()} && exit 1\ncomes '…may be running behind a network partition…'")
+        n1.run(renamed(rescue, {"n3": "n1", "n1,n2": "n2,n3,n4"}))  # Its settings still name n3.
         n1.reconnect()
         self.desk.run("grove member remove n1")  # "Undo a mistaken rescue" says this in words
         self.add_again("n1", has_data=True)
@@ -152,7 +153,7 @@ comes '…of another cluster uses this prefix…'"""
             self.members.pop(name).destroy()
         wait(lambda: not self.desk.succeeds("grove --server 10.0.0.2 --retry=false ready"), "n2 has lost its leader")
         self.desk.run(renamed(ask, {"10.0.0.1": "10.0.0.4", "10.0.0.2": "10.0.0.1"}))  # n1 was added last
-        self.members["n2"].run(inspect + renamed(rescue, {"n3": "n2"}) + start)
+        self.members["n2"].run(inspect + renamed(rescue, {"n3": "n2", "n1,n2": "n1,n3,n4"}) + start)
         for name in ("n1", "n4"):
             self.new_machine(name)
             self.add_again(name, has_data=False)
@@ -200,7 +201,10 @@ comes '…of another cluster uses this prefix…'"""
         n1 = self.members["n1"]
         n1.run(f"""CONFIG=grove-cluster/members/n1/koanf.yaml
 {restore} && exit 1
-comes '…the systemd service would ignore…'""")
+comes '…the systemd service would ignore…'
+CONFIG=/etc/grove/koanf.yaml
+{restore} && exit 1
+comes '…/var/log/grove/n1.last-voters has --members…'""")
         for name, machine in self.members.items():
             install, _ = renamed(self.start, {"n1": name}).strip().splitlines()
             machine.run(f"{install}\nCONFIG=/etc/grove/koanf.yaml\n{restore}")

@@ -56,6 +56,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			options := server.Options{
 				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.Time, Reload: load, Hangups: hangups,
 				ReloadSocket: reloadsocket.Path(os.Getpid()), ReadySocket: reloadsocket.ReadyPath(), OwnsProcess: out.Stderr == os.Stderr,
+				VotersFile: config.LastVotersFile(file, cfg.NodeID),
 			}
 			if machineFile != "" {
 				faulty, err := machine.Follow(cmd.Context(), machineFile)

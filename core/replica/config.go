@@ -42,6 +42,8 @@ type Config struct {
 	Observer bool            // with Join: without a vote. Otherwise the node gets one when it has copied the log
 	GiveUp   <-chan struct{} // nil: never
 
+	VotersFile string // outside Dir: the node notes its voters there, and founds no cluster of one if it names others; "": none
+
 	// Pods, in place of Members and Join, makes the members follow a StatefulSet in which this node is a pod. It may be nil.
 	Pods *cluster.StatefulSet
 

@@ -1,7 +1,11 @@
 package replica
 
 import (
+	"bytes"
 	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -243,4 +247,80 @@ func TestMembersWithJoinDoNotWaitForEachOtherAtTheStart(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+}
+
+// noteVotersBesideData gives a node a file that testNodes.wipe does not delete.
+func noteVotersBesideData(c *Config) { c.VotersFile = c.Dir + ".last-voters" }
+
+// No member can call when the empty n1 starts. Its note keeps it from founding a cluster.
+func TestEmptyFirstMemberRemembersThatItsClusterHasGrown(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 1, noteVotersBesideData, func(t *testing.T, c *testNodes) {
+		n1, n2, n3 := c.grow()
+		pass(callWithin)
+		for _, n := range c.nodes {
+			c.kill(n)
+		}
+		c.wipe(n1)
+		for range 2 {
+			c.start(n1)
+			pass(time.Minute)
+			if s := n1.log.Status(); s.LastIndex > 0 || !strings.Contains(fmt.Sprint(s.NoLeader), "delete "+n1.cfg.VotersFile) {
+				t.Fatalf("n1 has %d entries, and says: %v", s.LastIndex, s.NoLeader)
+			}
+			c.stop(n1)
+		}
+		for _, n := range []*testNode{n1, n2, n3} {
+			c.start(n)
+		}
+		c.expectReturn(n1, "n1 n2 n3")
+	})
+}
+
+func TestMemberThatIsAloneFoundsAClusterAgain(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 1, noteVotersBesideData, func(t *testing.T, c *testNodes) {
+		n1 := c.nodes[0]
+		pass(callWithin)
+		if _, err := os.Stat(n1.cfg.VotersFile); err == nil {
+			t.Error("a server that has always been alone has written a file")
+		}
+		n2 := c.addVoter("n2", n1)
+		pass(callWithin)
+		if text, err := os.ReadFile(n1.cfg.VotersFile); !strings.HasSuffix(string(text), "\nn1=n1:2888,n2=n2:2888\n") {
+			t.Errorf("n1 has noted %q: %v", text, err)
+		}
+		c.makeLeader(n1)
+		if _, err := n1.log.Remove(soon(t), "n2", 0); err != nil {
+			t.Fatal(err)
+		}
+		c.kill(n2)
+		pass(time.Minute)
+		c.kill(n1)
+		c.wipe(n1)
+		c.start(n1)
+		c.settle()
+		n1.propose(t, "new")
+	})
+}
+
+func TestGrownMemberWarnsOnlyIfItCannotNoteTheVoters(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]int{"last-voters": 0, "missing/last-voters": 1, "": 1} {
+		inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
+			n1, _, _ := c.grow()
+			c.stop(n1)
+			var logged bytes.Buffer
+			n1.cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+			if name != "" {
+				n1.cfg.VotersFile = filepath.Join(t.TempDir(), name)
+			}
+			c.start(n1)
+			pass(10 * time.Second)
+			c.stop(n1)
+			if got := strings.Count(logged.String(), "could start a second cluster"); got != want {
+				t.Errorf("with the file %q, n1 has warned %d times, want %d", name, got, want)
+			}
+		})
+	}
 }

@@ -5,6 +5,7 @@ package replica
 import (
 	"fmt"
 	"testing"
+	"time"
 )
 
 func TestFoundersKilledAtEveryWrite(t *testing.T) {
@@ -32,4 +33,29 @@ func TestFoundersKilledAtEveryWrite(t *testing.T) {
 			})
 		})
 	}
+}
+
+// After a day, a forgotten member no longer stops the new cluster. But calls that have begun earlier keep it stopped.
+func TestNewClusterYieldsToACallerForADay(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 1, func(c *Config) { c.CommitTimeout = time.Second }, func(t *testing.T, c *testNodes) {
+		n1, n2, _ := c.grow()
+		for _, n := range c.nodes {
+			c.kill(n)
+		}
+		c.wipe(n1)
+		c.start(n1)
+		n2.cfg.Join = nil
+		expect := func(after time.Duration, stops bool) {
+			t.Helper()
+			pass(after)
+			c.start(n2)
+			if pass(2 * time.Minute); n1.log.Trouble() == SecondCluster != stops {
+				t.Errorf("after %v, n1 has the trouble %q", after, n1.log.Trouble())
+			}
+			c.kill(n2)
+		}
+		expect(24*time.Hour-time.Minute, true)
+		expect(24*time.Hour+time.Minute, false)
+	})
 }

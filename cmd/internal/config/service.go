@@ -9,10 +9,10 @@ import (
 )
 
 // A layout has the paths of an installation as a systemd service.
-type layout struct{ file, dataDir, unit string }
+type layout struct{ file, dataDir, unit, logs string }
 
 // service is the layout of the packages and of examples/systemd. Tests replace it.
-var service = layout{file: "/etc/grove/koanf.yaml", dataDir: "/var/lib/grove", unit: "/etc/systemd/system/grove.service"}
+var service = layout{file: "/etc/grove/koanf.yaml", dataDir: "/var/lib/grove", unit: "/etc/systemd/system/grove.service", logs: "/var/log/grove"}
 
 // ServiceDataDir returns the data directory of the systemd service, if the service is installed and reads the file.
 // Otherwise it returns "".
@@ -39,6 +39,18 @@ func ServiceDataDirOfMember(file string) string {
 		file = service.file
 	}
 	return ServiceDataDir(file)
+}
+
+// LastVotersFile returns the file in which the member with the settings in file notes its voters, or "" without settings.
+// It lies beside the settings. The service cannot write there, and uses its only writable directory other than its data.
+func LastVotersFile(file, node string) string {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || filepath.Dir(file) == "/dev" {
+		return ""
+	}
+	if ServiceDataDir(file) != "" && !isMissing(service.logs) {
+		return filepath.Join(service.logs, node+".last-voters")
+	}
+	return filepath.Join(filepath.Dir(file), node+".last-voters")
 }
 
 // useServiceDataDir makes a command that reads the service's file find the directory that the unit gives to the server. A

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -65,6 +66,22 @@ func TestCopyOfTheServicesFileLeadsToItsDataDirectory(t *testing.T) {
 		}
 		if got := ServiceDataDirOfMember(c.file); got != c.want {
 			t.Errorf("%s leads to %q, want %q", c.file, got, c.want)
+		}
+	}
+}
+
+func TestTheServiceNotesItsVotersInADirectoryThatItCanWrite(t *testing.T) {
+	t.Chdir(t.TempDir())
+	defer func(real layout) { service = real }(service)
+	service = layout{file: "etc/koanf.yaml", dataDir: "lib", unit: "unit", logs: "log"}
+	err := errors.Join(os.Mkdir("etc", 0o700), os.Mkdir("lib", 0o700), os.Mkdir("log", 0o700),
+		os.WriteFile(service.file, nil, 0o600), os.WriteFile("etc/other.yaml", nil, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for file, want := range map[string]string{service.file: "log/n1.last-voters", "etc/other.yaml": "etc/n1.last-voters", "": "", "etc": ""} {
+		if got := LastVotersFile(file, "n1"); got != want {
+			t.Errorf("the settings %q give %q, want %q", file, got, want)
 		}
 	}
 }

@@ -70,6 +70,7 @@ type backendOptions struct {
 	logins      sdk.LoginGuard
 	providers   *openid.Verifier
 	keys        *datakey.Keyring // nil for none
+	votersFile  string           // see core.Config
 }
 
 // openBackend opens the data folder and starts the core. A server that joins a cluster waits here until it is admitted
@@ -86,7 +87,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	}
 
 	conf := coreConfig(cfg, opts.ports, b.log)
-	conf.FirstAdmin = opts.firstAdmin
+	conf.FirstAdmin, conf.VotersFile = opts.firstAdmin, opts.votersFile
 	conf.GiveUp = ctx.Done()
 	conf.Pods = kubernetes.StatefulSet(ctx, cfg)
 	conf.Frontends = opts.plugins.handle

@@ -46,6 +46,8 @@ type Options struct {
 	ReloadSocket string
 	// ReadySocket is the path of a socket at which "grove ready --local" asks whether the server serves; "" for none.
 	ReadySocket string
+	// VotersFile is the result of config.LastVotersFile.
+	VotersFile string
 
 	// Frontends are the program's own frontends.
 	Frontends []OwnFrontend
@@ -128,7 +130,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	backend, err := openBackend(ctx, &cfg, backendOptions{
 		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control, credentials: known,
 		vitals: checkup.reporter.Encode, keys: keys, damagedModules: &checkup.modules, logins: guard, providers: providers,
-		firstAdmin: firstAdmin, now: opts.Now,
+		firstAdmin: firstAdmin, now: opts.Now, votersFile: opts.VotersFile,
 	})
 	if err != nil {
 		return err

@@ -70,7 +70,7 @@ func (j *joiner) begin(conf *raft.Config) error {
 		return nil // see tryBootstrapOrRejoin
 	}
 	j.Port.AllowRaft()
-	j.isNew.Store(true)
+	j.newSince.Store(new(time.Now()))
 	if err := j.found(cluster.NewID(j.Members), j.Level); err != nil {
 		return err
 	}
@@ -172,10 +172,6 @@ func (n *Node) CheckConfiguration(inLog []cluster.Member) error {
 	}
 	if err := checkConfiguration(n.Config.Members, inLog, len(n.Join) > 0, n.Cluster(), restoredFrom, last); err != nil {
 		return err
-	}
-	if len(n.Config.Members) == 1 && len(n.Join) == 0 && len(inLog) > 1 {
-		n.local.log.Warn("the settings name only this member, so it could start a second cluster if it lost its data: " +
-			"copy its current koanf.yaml from grove-cluster, or set cluster.join")
 	}
 	return n.addresses.planAddresses(inLog, []cluster.ID{n.Cluster(), restoredFrom})
 }

@@ -16,12 +16,17 @@ import (
 // But the leader keeps calling the node by its name (peer/caller.go). A call only tells the node whom to ask. The node then
 // returns as in rejoin.go, so it enters a cluster only if the leader lists its name at its address.
 //
-// A node that is to run alone listens for a call before it founds a cluster. If the first call comes later, the node has a
-// second cluster, and serves no clients for as long as the calls continue.
+// A node that is to run alone listens for a call before it founds a cluster, and waits without a limit if it has had other
+// voters (lastvoters.go). If the first call comes later, the node has a second cluster, and serves no clients for as long as
+// the calls continue.
 
 // callTime is the longest time between two calls, with the default election timeout. A leader calls every 350 ms. When the
 // leader dies, the first candidate calls within 1.5 s.
 const callTime = 2 * time.Second
+
+// newTime is how long a new cluster of one yields to a caller. After that its clients depend on it, and the caller is more
+// likely a forgotten machine.
+const newTime = 24 * time.Hour
 
 // keyCalled is the key in the meta store for the id of a cluster that this node founded shortly before it was called.
 var keyCalled = []byte("GroveCalled")
@@ -44,14 +49,18 @@ func (j *joiner) awaitCall(own cluster.ID) bool {
 // isCalledBack reports whether a node that would found a cluster of one is a member of a running cluster. A server on
 // loopback without a list of members does not wait for a call, so that it starts at once.
 func (j *joiner) isCalledBack() bool {
-	if len(j.Members) == 0 && (j.AnyPort || isLocal(j.Self.Addr)) || planted.Is("found-beside-caller") {
+	if len(j.Members) == 0 && (j.AnyPort || isLocal(j.Self.Addr)) && !j.hadOtherVoters() || planted.Is("found-beside-caller") {
 		return false
 	}
-	return j.awaitCall(0)
+	return j.awaitCall(0) || j.hadOtherVoters()
 }
 
 // returnToCaller asks the cluster of a caller to take this node back.
 func (j *joiner) returnToCaller(c peer.Caller) error {
+	if c.Cluster == 0 {
+		return fmt.Errorf("this node has no data, and waits until the other voters of its cluster call it: start them, or see "+
+			"'grove manual rescue'. To start a new, empty cluster instead, delete %s, and restart this server", j.VotersFile)
+	}
 	j.followed.Store(uint64(c.Cluster))
 	if err := j.rejoin(c.Cluster); err != nil {
 		return fmt.Errorf("%w. %s at %s counts this server as a member of cluster %v. To start a new cluster instead, "+
@@ -95,12 +104,14 @@ func (n *Node) HasSecondCluster() bool { return n.local.hasSecondCluster() }
 
 func (l *local) hasSecondCluster() bool {
 	_, at := l.Port.LastStranger()
-	return l.isNew.Load() && time.Since(at) < warningTime && len(l.members()) == 1
+	since := l.newSince.Load()
+	return since != nil && time.Since(*since) < newTime && time.Since(at) < warningTime && len(l.members()) == 1
 }
 
 // noteSecondCluster makes the next start look for the caller first.
 func (l *local) noteSecondCluster() {
 	if l.hasSecondCluster() {
+		l.newSince.Store(new(time.Now()))
 		if err := l.Store.SetUint64(keyCalled, uint64(l.Port.Cluster())); err != nil {
 			l.log.Warn("cannot note that another cluster calls this server", "error", err)
 		}
@@ -116,6 +127,6 @@ func (j *joiner) refuseSecondCluster(own cluster.ID) error {
 	if j.awaitCall(own) {
 		return errors.New(SecondClusterText)
 	}
-	j.isNew.Store(true)
+	j.newSince.Store(new(time.Now()))
 	return j.Store.SetUint64(keyCalled, 0)
 }

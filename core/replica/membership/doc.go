@@ -9,7 +9,8 @@
 //
 //   - With a log, it continues as the member that it was, perhaps at a new address (addresses.go).
 //   - With a log that a restore has just written, it founds a new cluster with the other restored members (restored.go).
-//   - Without a log and alone, it bootstraps a cluster of one, unless a cluster calls it by its name.
+//   - Without a log and alone, it bootstraps a cluster of one, unless a cluster calls it by its name, or it has had
+//     other voters (lastvoters.go).
 //   - Without a log and with a list of members, it asks all of them whether they have data. If none has, they agree on
 //     a random id and bootstrap the cluster together (bootstrap.go). If one has, this node lost its data folder: it learns
 //     the id from the others, and the leader takes it back (rejoin.go).

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -23,8 +24,8 @@ type local struct {
 
 	lastWanted atomic.Pointer[cluster.Wanted] // the last answer of the API server, see pod.go
 
-	followed atomic.Uint64 // the cluster whose callers this node asks, see called.go; 0: none
-	isNew    atomic.Bool   // this node has founded a cluster of one, and has not restarted since without a call
+	followed atomic.Uint64             // the cluster whose callers this node asks, see called.go; 0: none
+	newSince atomic.Pointer[time.Time] // when this node founded a cluster of one, or was last called in it; nil after a restart
 }
 
 // members implements Node.Members.

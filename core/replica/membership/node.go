@@ -27,6 +27,8 @@ type Config struct {
 	Pods *cluster.StatefulSet // in place of Members and Join, see pod.go; may be nil
 	Quit func(error)          // with Pods: ends the process, whose data belongs to another cluster than the recorded one
 
+	VotersFile string // outside the data folder, see lastvoters.go; "": none
+
 	// AnyPort says that the system has chosen the port of Self. A single node then keeps the address in its log.
 	AnyPort bool
 

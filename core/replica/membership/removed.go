@@ -23,6 +23,7 @@ type leaderWatch struct {
 	ask *asker
 
 	noLeader atomic.Pointer[error] // the reason, as far as this node knows. The joiner sets it while the node has no data
+	noted    string                // the last text of noteVoters
 }
 
 // watchMembership asks about this node while it has no leader. It ends with Stop.
@@ -32,6 +33,7 @@ func (w *leaderWatch) watchMembership() {
 		if w.HasLeader() {
 			seconds = -1
 			w.noLeader.Store(nil)
+			w.noteVoters()
 		}
 		if seconds > 0 && w.Port.RaftAllowed() && w.Store.Err() == nil {
 			w.askAboutSelf(seconds > 3)

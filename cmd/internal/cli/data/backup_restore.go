@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			"If the backup or its data was encrypted, an unencrypted data directory needs --clear-text.\n\n" +
 			pipeHelp + "\n\n" +
 			"To restore a cluster, restore the same backup on each member, with --for and the same --until. The voters that\n" +
-			"'grove init' has listed in the member's directory form the new cluster, or else those of cluster.members. The command refuses\n" +
+			"'grove init' has listed in the member's directory form the new cluster, or else those of the backup. The command refuses\n" +
 			"a data directory that the member would ignore. Root gives the new files to the owner of the data directory.\n\n" +
 			"The new cluster does not renew the leases of the backup, so their holders learn that they have lost their locks. The\n" +
 			"nodes of a lease stay for its time to live.\n\n" +
@@ -70,14 +71,11 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			if subtree.path != "" {
 				return restoreSubtree(cmd.Context(), env, args[0], moment, &subtree, keys)
 			}
-			if target.observer {
-				if err := offline.Vacant(target.dir); err != nil {
-					return backupError(err, exitFile)
-				}
-				fmt.Fprintf(env.Out.Stderr, "%s needs no restore: an observer copies the data when the restored voters run\n", target.node)
+			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, above, &target, keys, keepLeases)
+			if errors.Is(err, errJoinsLater) {
+				fmt.Fprintln(env.Out.Stderr, err)
 				return nil
 			}
-			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, above, &target, keys, keepLeases)
 			if errors.Is(err, errOtherMembers) {
 				return &cli.ExitError{Err: err, Status: cli.ExitUsage}
 			}
@@ -113,13 +111,17 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 // restoreFolder makes a data folder from the backup that an argument names. It returns the state that it has reached, or
 // nil if it has copied a whole file.
 func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, above zxidFlag, to *restoreTarget, keys *keyFlags, keepLeases bool) (offline.Source, *offline.Reached, error) {
+	if to.observer {
+		joins := fmt.Errorf("%s %w: an observer copies the data when the restored voters run", to.node, errJoinsLater)
+		return offline.Source{}, nil, cmp.Or(offline.Vacant(to.dir), joins)
+	}
 	from, err := openToRestore(ctx, env, name, &until, keys)
 	if err != nil {
 		return from, nil, err
 	}
 	from.KeepLeases, from.Configured = keepLeases, to.configured
 	if to.lists != nil {
-		from.CheckVoters = to.checkVoters
+		from.ChooseMembers = to.chooseMembers
 	}
 	if keepLeases && from.OnlyKeys() != "" {
 		printWarnings(env.Out, []string{"the file lacks the locks of the HTTP API, and with --keep-leases their holders do not learn that"})

@@ -25,9 +25,11 @@ type restoreTarget struct {
 	configured []cluster.Member // cluster.members in the file, with which the member must be able to start
 
 	// The member's files give the voters, unless --members does. Then these fields stay empty.
-	lists    [][]cluster.Member // the voters that the files know; the last list is that of the new cluster
+	lists    [][]cluster.Member // the voters that the files know; the last list is the newest
 	fromInit bool               // 'grove init' has kept the lists current
 	observer bool               // the member joins the restored voters without data
+	self     cluster.Member
+	join     []string // cluster.join
 }
 
 func (t *restoreTarget) addFlags(cmd *cobra.Command) {
@@ -83,12 +85,11 @@ func (t *restoreTarget) readVoters(cfg config.Config) error {
 		self = cfg.Members[i]
 	}
 	t.fromInit, t.observer = lists != nil, cfg.Cluster.Observer
+	t.self, t.join = cluster.Member{ID: self.ID, Addr: self.Addr}, cfg.Cluster.Join
 	switch {
 	case t.fromInit:
 	case len(cfg.Members) > 1:
 		lists = append(lists, cfg.Members)
-	case len(cfg.Cluster.Join) > 0 && !t.observer:
-		return fmt.Errorf("restore: %s does not name the voters: %s", t.file, sameMembersAdvice)
 	default:
 		lists = append(lists, []config.Member{self})
 	}
@@ -109,30 +110,68 @@ func (t *restoreTarget) readVoters(cfg config.Config) error {
 	return nil
 }
 
-var errOtherMembers = errors.New("the member's files may not have today's voters")
+var (
+	errOtherMembers = errors.New("the member's files may not have today's voters")
+	errJoinsLater   = errors.New("needs no restore")
+)
 
-// checkVoters compares the member's files with the voters of a backup, which never choose the new cluster: a machine
-// cannot know which of them are left. It refuses outdated files, because other machines would restore for other voters.
-func (t *restoreTarget) checkVoters(saved []cluster.Member) error {
-	known := slices.Concat(t.lists...)
-	unknown := slices.DeleteFunc(slices.Clone(saved), func(m cluster.Member) bool { return slices.Contains(known, m) })
-	isSaved := func(list []cluster.Member) bool {
-		return len(list) == len(saved) && !slices.ContainsFunc(list, func(m cluster.Member) bool { return !slices.Contains(saved, m) })
-	}
+// chooseMembers implements offline.Source.ChooseMembers. All machines must choose the same voters, so it refuses if the
+// backup or the server's note shows that the member's files are outdated.
+func (t *restoreTarget) chooseMembers(saved []cluster.Member) (members, configured []cluster.Member, err error) {
+	known := countIn(slices.Concat(t.lists...), saved)
+	joins := len(slices.DeleteFunc(slices.Clone(saved), func(m cluster.Member) bool { return !slices.Contains(t.join, m.Addr) }))
+	isOther := func(m cluster.Member) bool { return !hasID(t.members, m.ID) }
 	switch {
-	case slices.ContainsFunc(t.lists, isSaved):
-		return nil
-	case len(unknown) == len(saved) && (t.fromInit || len(t.members) > 1 || len(saved) <= 1): // the backup of another cluster
-		return nil
-	case len(unknown) == 0 && t.fromInit && 2*len(saved) > len(t.members): // the backup was saved between two changes
-		return nil
+	case t.fromInit && (t.knows(saved) || known == 0): // 0: the backup of another cluster
+	case t.fromInit && known == len(saved) && 2*known > len(t.members): // the backup was saved between two changes
+	case t.fromInit:
+		return nil, nil, t.refuse("the backup", saved)
+
+	// Without the list of 'grove init', the voters of the backup are all that the machines have in common.
+	case len(t.join) == 0 && known == 0 && (len(t.members) > 1 || len(saved) <= 1): // the backup of another cluster
+	case len(t.join) == 0 && len(saved) == len(t.members) && !slices.ContainsFunc(saved, isOther):
+		t.members, t.configured = saved, nil // the members try both addresses of a voter that has moved
+	case slices.Contains(saved, t.self) && (len(t.join) > 0 || len(t.members) > 1):
+		t.members = saved
+	case joins == len(t.join) && 2*joins > len(saved) && !hasID(saved, t.node):
+		t.members = saved // this member was the first to join after the backup
+		err = fmt.Errorf("%s %w: it joins when %d of the backup's voters %s are restored and run. Then remove those that are gone "+
+			"with 'grove member remove'", t.node, errJoinsLater, len(saved)/2+1, joinMembers(saved))
+	default:
+		return nil, nil, t.refuse("the backup", saved)
 	}
-	advice := sameMembersAdvice
-	if t.fromInit {
-		advice = "copy the member's current directory from grove-cluster, or " + advice
+	return t.members, t.configured, cmp.Or(t.checkLastVoters(), err)
+}
+
+// checkLastVoters compares the new cluster with the server's note, which can be newer than the backup.
+func (t *restoreTarget) checkLastVoters() error {
+	file := config.LastVotersFile(t.file, t.node)
+	lists, err := clusterdir.ReadVoterLists(file)
+	last := clusterMembers(slices.Concat(lists...))
+	if left := countIn(last, t.members); left == 0 || t.fromInit && t.knows(last) || !t.fromInit && 2*left > len(t.members) {
+		return err
 	}
-	return fmt.Errorf("%w: %s. The files have --members %s, and the backup has --members %s",
-		errOtherMembers, advice, joinMembers(t.members), joinMembers(saved))
+	return t.refuse("the server's note "+file, last)
+}
+
+// knows reports whether the member's files have a list with exactly these voters.
+func (t *restoreTarget) knows(voters []cluster.Member) bool {
+	same := func(l []cluster.Member) bool { return len(l) == len(voters) && countIn(l, voters) == len(l) }
+	return slices.ContainsFunc(t.lists, same)
+}
+
+func (t *restoreTarget) refuse(source string, voters []cluster.Member) error {
+	return fmt.Errorf("%w: copy the member's current directory from grove-cluster, or %s. The files have --members %s, and %s has --members %s",
+		errOtherMembers, sameMembersAdvice, joinMembers(t.lists[len(t.lists)-1]), source, joinMembers(voters))
+}
+
+func hasID(list []cluster.Member, id string) bool {
+	return slices.ContainsFunc(list, func(m cluster.Member) bool { return m.ID == id })
+}
+
+// countIn returns how many of the members are in a list.
+func countIn(list, members []cluster.Member) int {
+	return len(slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return !slices.Contains(list, m) }))
 }
 
 func clusterMembers(configured []config.Member) (members []cluster.Member) {

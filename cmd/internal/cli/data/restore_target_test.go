@@ -77,7 +77,9 @@ func (k keptDirectory) expect(dir, saved, want string) {
 	voters, err := config.ParseMembers(saved)
 	k.must(errors.Join(err, cmd.Flags().Set("for", filepath.Join(dir, "koanf.yaml"))))
 	if err = target.resolve(cmd.Flags()); err == nil && !target.observer {
-		err = errors.Join(target.checkServer(target.file), target.checkVoters(clusterMembers(voters)))
+		if err = target.checkServer(target.file); err == nil {
+			_, _, err = target.chooseMembers(clusterMembers(voters))
+		}
 	}
 	got := joinMembers(target.members)
 	if target.observer {
@@ -135,13 +137,64 @@ func TestRestoreWithoutTheFileOfVoters(t *testing.T) {
 	for _, saved := range []string{founders, replaced} {
 		k.expect(k.member("n1"), saved, replaced)
 		k.expect(k.member("n4"), saved, replaced)
-		k.expect(k.install("n4"), saved, "does not name the voters")
 	}
+	k.expect(k.install("n5"), founders, outdated)
+	k.expect(k.install("n5"), replaced, replaced)
 	k.expect(first, founders, founders)
 	k.expect(first, "n1=x:1,n2=y:1,n3=z:1", founders)
-	k.expect(first, replaced, outdated)
-	k.expect(first, "n1=a:2888,n2=b:2888", outdated)
+	k.expect(first, replaced, replaced)
+	k.expect(first, "n1=a:2888,n2=moved:2888,n3=c:2888", "n1=a:2888,n2=moved:2888,n3=c:2888")
+	k.expect(first, "n2=b:2888,n3=c:2888", outdated)
+	k.note(first, "n1", replaced)
+	k.expect(first, founders, outdated)
 
 	k.change(func(*clusterdir.Folder) error { return nil })
 	k.expect(k.install("n4"), founders, replaced)
+	if cfg, err := config.Load(config.Sources{File: filepath.Join(k.member("n1"), "koanf.yaml")}); len(cfg.Cluster.Join) != 2 {
+		t.Errorf("the first change leaves n1 with cluster.join %q: %v", cfg.Cluster.Join, err)
+	}
+}
+
+// Release 0.9.0 restored these directories without --members.
+func TestRestoreAfterOneReplacementWithoutTheFileOfVoters(t *testing.T) {
+	const today = "n1=a:2888,n2=b:2888,n4=d:2888"
+	k := initCluster(t, "a", "b", "c")
+	n1 := k.install("n1")
+	k.replace("n3", "n4=d")
+	n4 := k.install("n4")
+	k.must(errors.Join(os.Remove(filepath.Join(n1, "voters")), os.Remove(filepath.Join(n4, "voters"))))
+	for range 2 {
+		k.expect(n1, today, today)
+		k.expect(n4, today, today)
+		k.expect(n1, founders, founders)
+		k.expect(n4, founders, "n4 needs no restore")
+		k.note(n1, "n1", today)
+		k.note(n4, "n4", today)
+	}
+}
+
+// note writes what the server of the member in dir notes about its cluster.
+func (k keptDirectory) note(dir, id, voters string) {
+	k.must(os.WriteFile(config.LastVotersFile(filepath.Join(dir, "koanf.yaml"), id), []byte(voters), 0o600))
+}
+
+// No machine has got a file since its installation, and the backup is older than all changes.
+func TestRestoreRefusesFilesThatAreOlderThanTheServersNote(t *testing.T) {
+	k := initCluster(t, "a", "b", "c")
+	n1 := k.install("n1")
+	k.replace("n2", "n4=d")
+	n4 := k.install("n4")
+	k.replace("n3", "n5=e")
+	for id, dir := range map[string]string{"n1": n1, "n4": n4} {
+		k.note(dir, id, replaced)
+		k.expect(dir, founders, outdated)
+	}
+	k.note(n1, "n1", "n1=a:2888,n2=b:2888")
+	k.expect(n1, founders, outdated)
+
+	current := k.install("n1")
+	for _, last := range []string{replaced, founders, "x1=x:1,x2=y:1"} {
+		k.note(current, "n1", last)
+		k.expect(current, founders, replaced)
+	}
 }

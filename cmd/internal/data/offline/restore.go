@@ -17,10 +17,10 @@ func (s Source) Restore(dir, node string, members []cluster.Member) error {
 	if err := Vacant(dir); err != nil {
 		return err
 	}
-	if s.CheckVoters != nil {
+	if s.ChooseMembers != nil {
 		reached, err := s.reach(Moment{})
 		if err == nil {
-			err = s.CheckVoters(reached.voters)
+			members, s.Configured, err = s.ChooseMembers(reached.voters)
 		}
 		if err != nil {
 			return err
@@ -37,8 +37,8 @@ func (s Source) RestoreAt(until Moment, dir, node string, members []cluster.Memb
 	if reached, err = s.reach(until); err != nil {
 		return reached, err
 	}
-	if s.CheckVoters != nil {
-		if err := s.CheckVoters(reached.voters); err != nil {
+	if s.ChooseMembers != nil {
+		if members, s.Configured, err = s.ChooseMembers(reached.voters); err != nil {
 			return reached, err
 		}
 	}

@@ -28,8 +28,9 @@ type Source struct {
 
 	Configured []cluster.Member // cluster.members, with which a restored member may start although the restore lists others
 
-	// CheckVoters, unless it is nil, gets the voters of the old cluster, and can refuse the restore.
-	CheckVoters func(voters []cluster.Member) error
+	// ChooseMembers, unless it is nil, gets the voters of the old cluster. It returns the members of the new cluster and
+	// the value for Configured, or refuses the restore.
+	ChooseMembers func(voters []cluster.Member) (members, configured []cluster.Member, err error)
 
 	piped []byte // the whole backup, because readers go through it several times; nil for a file or a folder
 

@@ -145,6 +145,11 @@ func Change(opts Options, change func(*Folder) error) (written []string, err err
 	if err := change(f); err != nil {
 		return nil, err
 	}
+	if !f.files.exists(path.Join(authorityDir, votersFile)) { // release 0.9.0 and before left the lists to the operator
+		if err := f.updateLists(f.members); err != nil {
+			return nil, err
+		}
+	}
 	written, err = f.write()
 	return slices.DeleteFunc(written, func(name string) bool { return path.Dir(name) == authorityDir }), err
 }

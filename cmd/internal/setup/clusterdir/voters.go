@@ -29,7 +29,7 @@ func VoterLists(configName string) (lists [][]config.Member, err error) {
 	dir := filepath.Dir(configName)
 	f := &Folder{files: files{dir: filepath.Join(dir, "..", "..")}}
 	if filepath.Dir(dir) != f.files.path(membersDir) || !f.files.exists(rosterFile) {
-		return readVoterLists(filepath.Join(dir, votersFile))
+		return ReadVoterLists(filepath.Join(dir, votersFile))
 	}
 	if f.members, err = readRoster(f.files.path(rosterFile)); err == nil {
 		err = f.readVoters()
@@ -37,7 +37,8 @@ func VoterLists(configName string) (lists [][]config.Member, err error) {
 	return f.voterLists, err
 }
 
-func readVoterLists(file string) (lists [][]config.Member, err error) {
+// ReadVoterLists reads a file with a list of voters on each line. It returns nil if the file is missing.
+func ReadVoterLists(file string) (lists [][]config.Member, err error) {
 	text, err := textfile.Read(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -56,7 +57,7 @@ func readVoterLists(file string) (lists [][]config.Member, err error) {
 
 // readVoters reads the lists. In a folder of release 0.9.0 or before, only the members' settings have earlier voters.
 func (f *Folder) readVoters() (err error) {
-	if f.voterLists, err = readVoterLists(f.files.path(path.Join(authorityDir, votersFile))); err != nil {
+	if f.voterLists, err = ReadVoterLists(f.files.path(path.Join(authorityDir, votersFile))); err != nil {
 		return err
 	}
 	if f.voterLists == nil {
