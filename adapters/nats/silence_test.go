@@ -108,3 +108,49 @@ func TestPushConsumerOfAnAccountDeliversOrIsRefused(t *testing.T) {
 		}
 	})
 }
+
+func TestConsumerStartsAtItsTimeInANewStream(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeamsWithStreams(t, map[string]any{"rest": true})
+		var times []time.Time
+		for i := range 5 {
+			times = append(times, time.Now())
+			o.write("/open", fmt.Sprint(i))
+			time.Sleep(time.Second)
+		}
+		times = append(times, time.Now().Add(-time.Millisecond))
+		startAt := func(login string, i int) (jetstream.Consumer, error) {
+			return jetStream(t, o.connect(login)).CreateOrUpdateConsumer(untilHang(t), "GROVE", jetstream.ConsumerConfig{
+				Durable: fmt.Sprint("worker", i), DeliverPolicy: jetstream.DeliverByStartTimePolicy, OptStartTime: &times[i],
+				FilterSubject: "grove.*.open",
+			})
+		}
+		for _, login := range []string{"ann", o.tokenFor("ben", "/open"), ""} {
+			for i := range times {
+				worker, err := startAt(login, i)
+				if err == nil { // a program declares its consumer at each start
+					worker, err = startAt(login, i)
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+				if got := fetchAll(t, worker); len(got) != 5-i {
+					t.Errorf("%.10q gets %q from change %d on", login, got, i)
+				}
+			}
+		}
+		for range 12 { // the token's stream gets only progress markers
+			o.write("/other", "")
+			time.Sleep(3 * time.Minute)
+		}
+		times = append(times, times[4])
+		late, err := startAt(o.tokenFor("ben", "/open"), 6)
+		if err != nil || len(fetchAll(t, late)) != 1 {
+			t.Errorf("a later consumer does not get just the last change: %v", err)
+		}
+		times[3] = times[1]
+		if _, err := startAt("ann", 3); err == nil {
+			t.Error("a consumer accepts another start time, and keeps its start")
+		}
+	})
+}
