@@ -28,7 +28,7 @@ var toolchains = []toolchain{
 	{"assemblyscript", "command -v asc",
 		`asc testdata/probe/probe.ts -o "$OUT/probe.wasm" -O3 --use abort=`},
 	{"c", "command -v clang && command -v wasm-ld",
-		`clang --target=wasm32 -O2 -nostdlib -Wl,--no-entry,--stack-first,--strip-all -I c -o "$OUT/probe.wasm" testdata/probe/probe.c c/grove.c`},
+		`clang --target=wasm32 -O2 -ffreestanding -nostdlib -Wl,--no-entry,--stack-first,--strip-all -I c -o "$OUT/probe.wasm" testdata/probe/probe.c c/grove.c`},
 }
 
 // everyProbe runs a test with the probe of each kit. It compiles that of Go, and takes the others from testdata. With

@@ -23,7 +23,7 @@ var jsonReaders = []toolchain{
 		cp "$OUT/wasm32-unknown-unknown/release/json.wasm" "$OUT/probe.wasm"`},
 	{"json in assemblyscript", toolchains[2].needs, `asc testdata/json/json.ts -o "$OUT/probe.wasm" -O3 --use abort=`},
 	{"json in c", toolchains[3].needs,
-		`clang --target=wasm32 -O2 -Wall -Wextra -Werror -nostdlib -Wl,--no-entry,--stack-first,--strip-all -I c -o "$OUT/probe.wasm" testdata/json/json.c c/grove.c`},
+		`clang --target=wasm32 -O2 -Wall -Wextra -Werror -ffreestanding -nostdlib -Wl,--no-entry,--stack-first,--strip-all -I c -o "$OUT/probe.wasm" testdata/json/json.c c/grove.c`},
 }
 
 // TestJSON has the library of each language read good and bad texts. It finds what encoding/json finds, and never traps.

@@ -11,7 +11,8 @@
  *         return GROVE_ADMIT;
  *     }
  *
- *     clang --target=wasm32 -O2 -nostdlib -Wl,--no-entry,--stack-first,--strip-debug -o short.wasm short.c grove.c
+ *     clang --target=wasm32 -O2 -ffreestanding -nostdlib -Wl,--no-entry,--stack-first,--strip-debug \
+ *         -o short.wasm short.c grove.c
  *
  * Everything a call gives is good until the call ends; then all memory of the call is free again. A validator must
  * not decide on what it saw in earlier calls. A module that has no memory left, or ends with GROVE_PANIC, has
