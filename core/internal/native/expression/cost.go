@@ -8,6 +8,7 @@ import (
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/cost"
 	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/common/overloads"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
@@ -17,9 +18,23 @@ import (
 // admits two loops inside each other, and not three.
 const assumedSize = 200
 
-// checkCost refuses an expression that can run out of fuel on a small document.
+// checkCost refuses an expression that can run out of fuel on a small document. Stored rules have passed the first estimate.
 func checkCost(env *cel.Env, checked *cel.Ast, fuel uint64) error {
-	estimate, err := env.EstimateCost(checked, smallData{})
+	if checkEstimate(env, checked, smallData{}, fuel) == nil {
+		return nil
+	}
+	return checkEstimate(env, checked, smallParts{}, fuel)
+}
+
+// NeedsLevel8 reports whether an expression fits its fuel only by the estimate that members have from feature level 8 on.
+func NeedsLevel8(text string, fuel uint64) bool {
+	s, err := level4.check(text, cel.BoolType)
+	fuel = cmp.Or(fuel, defaultFuel)
+	return err == nil && checkEstimate(s.env, s.checked, smallData{}, fuel) != nil && checkCost(s.env, s.checked, fuel) == nil
+}
+
+func checkEstimate(env *cel.Env, checked *cel.Ast, sizes cost.Estimator, fuel uint64) error {
+	estimate, err := env.EstimateCost(checked, sizes)
 	if err == nil && estimate.Max > fuel {
 		err = fmt.Errorf("with lists of %d entries the expression can take %d fuel, and the rule has %d: nest fewer loops", assumedSize, estimate.Max, fuel)
 	}
@@ -35,6 +50,47 @@ func (smallData) EstimateSize(cost.AstNode) *cost.SizeEstimate {
 
 func (smallData) EstimateCallCost(string, string, *cost.AstNode, []cost.AstNode) *cost.CallEstimate {
 	return nil
+}
+
+// smallParts also gives the assumed size to what a call takes out of an optional, a list or a map. The library takes that
+// size for unlimited, unless it knows the size of the container's values.
+type smallParts struct{ smallData }
+
+func (smallParts) EstimateCallCost(_, overload string, target *cost.AstNode, args []cost.AstNode) *cost.CallEstimate {
+	part := func(container cost.AstNode) *cost.SizeEstimate {
+		return orAssumed(orAssumed(container.ComputedSize()).Elem)
+	}
+	switch overload {
+	case overloads.OptionalOrValueValue:
+		return &cost.CallEstimate{ResultSize: larger(part(*target), args[0].ComputedSize())}
+	case overloads.OptionalOrOptional:
+		return &cost.CallEstimate{ResultSize: larger((*target).ComputedSize(), args[0].ComputedSize())}
+	case overloads.Conditional:
+		return &cost.CallEstimate{ResultSize: larger(args[1].ComputedSize(), args[2].ComputedSize())}
+	case overloads.AddList, overloads.AddString, overloads.AddBytes: // parsed data can be any of these
+		a, b := orAssumed(args[0].ComputedSize()), orAssumed(args[1].ComputedSize())
+		sum := larger(a, b)
+		sum.Max = cost.SafeAdd(a.Max, b.Max)
+		return cost.NewCallEstimate(cost.CostEstimate{Max: 1 + sum.Max/bytesPerUnit}, sum)
+	case overloads.OptionalValue:
+		return cost.NewCallEstimate(cost.CallCostEstimate, part(*target))
+	case overloads.IndexList, overloads.IndexMap:
+		return cost.NewCallEstimate(cost.CallCostEstimate, part(args[0]))
+	}
+	return nil
+}
+
+func orAssumed(size *cost.SizeEstimate) *cost.SizeEstimate {
+	return cmp.Or(size, &cost.SizeEstimate{Max: assumedSize})
+}
+
+// larger returns a size that covers two others. The library's union would let a short default stand for unknown data.
+func larger(a, b *cost.SizeEstimate) *cost.SizeEstimate {
+	if a == nil && b == nil {
+		return nil
+	}
+	a, b = orAssumed(a), orAssumed(b)
+	return &cost.SizeEstimate{Max: max(a.Max, b.Max), Key: larger(a.Key, b.Key), Elem: larger(a.Elem, b.Elem)}
 }
 
 // The hidden functions that instrument calls. Both return their argument.
