@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -713,5 +715,124 @@ func TestStepsOfASubtreeHaveGuardsAndATimeout(t *testing.T) {
 		meanwhile.Store(new(func() { time.Sleep(4 * time.Second) }))
 		c.expectReason(deleteTree("/t"), "no")
 		c.must(deleteTree("/t"))
+	})
+}
+
+// A client writes at the leader, and then at a member that hears of the first write 50 ms later.
+func TestARefusalWaitsForAcknowledgedWrites(t *testing.T) {
+	put := func(path, data string) sdk.Op { return sdk.Op{Kind: sdk.OpPut, Path: path, Data: []byte(data)} }
+	const exists = `"cel": "after.has('/db/' + newText)"`
+	for name, test := range map[string]struct {
+		keys         string
+		first, write sdk.Op
+	}{
+		"another node":    {exists, create("/db/b", ""), set("/etcd/s/a", "b")},
+		"a transaction":   {exists, create("/db/b", ""), inOneMulti(set("/etcd/s/a", "b"))},
+		"a put":           {exists, create("/db/b", ""), put("/etcd/s/a", "b")},
+		"a key":           {exists, create("/db/b", ""), onKeys(putKey("/s/a", "b"))},
+		"old data":        {`"cel": "new == old + 1"`, set("/etcd/s/a", "2"), set("/etcd/s/a", "3")},
+		"parameters":      {`"params": "/db", "cel": "new <= params"`, set("/db", "9"), set("/etcd/s/a", "9")},
+		"a built-in":      {`"builtin": "size", "settings": "/etcd/s 9 1"`, deleteAny("/etcd/s/a"), create("/etcd/s/b", "1")},
+		"a put's kind":    {`"cel": "op != 'set'"`, deleteAny("/etcd/s/a"), put("/etcd/s/a", "1")},
+		"a whole subtree": {`"cel": "!before.has('/db')"`, deleteAny("/db"), sdk.Op{Kind: sdk.OpDeleteTree, Path: "/etcd/s"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				var refusals atomic.Int64
+				c := openClusterWith(t, Config{Audit: func(a *Audited) {
+					if a.Validator != "" {
+						refusals.Add(1)
+					}
+				}})
+				leader, followers := c.leader()
+				near, far := openKeys(t, c.nodes[leader]), openClient(t, c.nodes[followers[0]], sdk.Login{})
+				near.must(create("/db", "1"))
+				near.must(onKeys(putKey("/s/a", "1")))
+				near.mustPutRule("r", `{"paths": ["/etcd/s/*"], `+test.keys+`}`)
+				c.agree()
+				c.setDistance(followers[0], 50*time.Millisecond)
+
+				if far.ask(test.write).Result.Refusal == nil {
+					t.Fatal("the rule accepts the write too early")
+				}
+				near.must(test.first)
+				far.expectReason(test.write, "")
+				status := c.nodes[followers[0]].door.Rules()[0]
+				if status.Calls != 2 || status.Denied != 1 || refusals.Load() != 1 {
+					t.Errorf("%d calls, %d denials and %d audit lines, want 2, 1 and 1", status.Calls, status.Denied, refusals.Load())
+				}
+			})
+		})
+	}
+}
+
+func (c *testCluster) setDistance(member int, oneWay time.Duration) {
+	network, _ := networks.Load(c.t)
+	host, _, _ := net.SplitHostPort(c.list[member].Addr)
+	network.(*simnet.Network).SetDistance(host, oneWay)
+}
+
+func TestOnlyRefusalsThatReadWaitForTheLeaderAndAPipelineSharesTheWait(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		_, followers := c.leader()
+		far := openClient(t, c.nodes[followers[0]], sdk.Login{})
+		far.mustPutRule("reads", `{"paths": ["/reads"], "cel": "after.has('/none')"}`)
+		far.mustPutRule("plain", `{"paths": ["/plain"], "cel": "false"}`)
+		c.setDistance(followers[0], 50*time.Millisecond)
+		for path, limit := range map[string]time.Duration{"/plain": time.Millisecond, "/reads": time.Second} {
+			began := time.Now()
+			for _, m := range far.pipeline(slices.Repeat([]sdk.Op{create(path, "1")}, 50)...) {
+				if m.Result.Refusal == nil {
+					t.Errorf("%s: %v", path, m.Code)
+				}
+			}
+			if took := time.Since(began); took > limit {
+				t.Errorf("50 refusals at %s take %v", path, took)
+			}
+		}
+	})
+}
+
+func TestTheRaiseToLevel8KeepsWhatStoredRulesRead(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}})
+		awaitLevel(t, n)
+		n.sessions.lock.Lock()
+		n.sessions.state.Level = 7 // as after an upgrade
+		n.sessions.lock.Unlock()
+		c := openClient(t, n, sdk.Login{Identities: []sdk.Identity{boss}})
+		const limited = `{"paths": ["/a"], "format": "toml", "params": "/limit", "cel": "new.n <= params.n"}`
+		const compared = `{"paths": ["/b"], "format": "toml", "cel": "new.n <= after.data('/limit').n"}`
+		const plain, optional = `{"paths": ["/c"], "format": "json", "cel": "new > 0"}`, `{"paths": ["/d"], "cel": "1 in new.?l.orValue([])"}`
+		for _, path := range []string{"/a", "/b"} {
+			c.must(create(path, "n = 1"))
+		}
+		c.must(create("/limit", "n: 5"))
+		c.mustPutRule("limited", limited)
+		c.mustPutRule("compared", compared)
+		c.mustPutRule("plain", `{"before": `+limited+`, `+plain[1:])
+		c.expectReason(create(admit.RulesRoot+"/optional", optional), "needs feature level 8")
+		c.expectReason(create(admit.RulesRoot+"/kept", `{"level7_reads": false, `+plain[1:]), "needs feature level 8")
+		readsAsLevel7 := func() {
+			t.Helper()
+			c.expectReason(set("/a", "n = 5"), "")
+			c.expectReason(set("/b", "n = 5"), "")
+			c.expectReason(inOneMulti(set("/limit", "n: 9"), set("/a", "n = 9")), "must satisfy")
+		}
+		readsAsLevel7()
+
+		c.must(sdk.Op{Kind: sdk.OpReconfig, Members: &sdk.Reshape{Members: "level=8", Version: -1}})
+		readsAsLevel7()
+		c.stores(admit.RulesRoot+"/plain", `{"before": {"level7_reads":true,`+limited[1:]+`, `+plain[1:])
+		c.mustPutRule("optional", optional)
+
+		c.mustPutRule("limited", limited)
+		c.mustPutRule("compared", compared)
+		c.expectReason(set("/a", "n = 5"), "/limit: must be TOML")
+		c.expectReason(set("/b", "n = 5"), "/limit: must be TOML")
+		c.expectReason(inOneMulti(set("/a", "n = 9"), set("/b", "n = 9"), set("/limit", "n = 9")), "")
+		c.expectReason(inOneMulti(set("/a", "n = 8"), set("/limit", "n = 7")), "must satisfy")
+		c.expectReason(inOneMulti(set("/a", "n = 8"), deleteAny("/limit")), "has no parameters")
 	})
 }

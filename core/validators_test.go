@@ -415,8 +415,8 @@ func TestJudgingEndsWithTheContextOfSubmit(t *testing.T) {
 		ctx, cancel := context.WithCancel(within(t))
 		defer cancel()
 		go func() { <-engine.began; cancel() }() // Submit judges, and returns only when its context ends
-		if err := c.Submit(ctx, 1, &op); err != nil {
-			t.Fatal(err)
+		if err := c.Submit(ctx, 1, &op); err != context.Canceled {
+			t.Fatalf("Submit returns %v", err)
 		}
 		await(t, "the validator has stopped", engine.ended.Load)
 		other := openClient(t, n, sdk.Login{})

@@ -79,8 +79,8 @@ type WriteOp struct {
 	// zxids are zero. Nil unless the rule says that its module reads it. A sequential create meets none.
 	Old *Node
 
-	// Params is the node with the rule's parameters for this operation, as it is before the write, and ParamsPath its path. Nil
-	// unless the rule has the key params. Operations with the same parameters share the node. A module calls guest.Params.
+	// Params is the node with the rule's parameters for this operation, as the write would leave it, and ParamsPath its path.
+	// Nil unless the rule has the key params. Operations with the same parameters share the node. A module calls guest.Params.
 	Params     *Node
 	ParamsPath string
 

@@ -77,6 +77,7 @@ func (c *call) run(ctx context.Context) error {
 		if c.rule.breaker.did() {
 			logger.Info("validator is no longer quarantined", "validator", c.rule.Name)
 		}
+	case c.rule.Mode == Enforce && !c.rule.allowsOnError() && c.mayBeStale(): // the next attempt counts
 	case c.rule.breaker.failed(c.session, time.Since(began), err):
 		logger.Error("validator is quarantined", "validator", c.rule.Name, "on_error", c.rule.OnError, "error", err)
 	}
@@ -104,6 +105,7 @@ func (c *call) prepare() (err error) {
 		}
 	}
 	if err != nil {
+		c.refusedByACL = true
 		return err
 	}
 	if v, ok := c.rule.validator.(warner); ok {
@@ -127,7 +129,11 @@ func (c *call) read(old, params bool) {
 		c.view.showOld(&c.write, c.op, c.at)
 	}
 	if params && c.view.err == nil {
-		c.view.showParams(c.rule.Params, &c.write)
+		var state sdk.Tree = &c.view
+		if !c.ReadsAsLevel7() {
+			state = &afterView{before: &c.view, write: c.op, who: c.who}
+		}
+		c.view.showParams(c.rule.Params, state, &c.write)
 	}
 }
 

@@ -227,6 +227,9 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err := checkEditionLevel(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
 		return nil, err
 	}
+	if err := rule.checkReadsLevel(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
+		return nil, err
+	}
 	if rule.Module == "" {
 		if err := native.CheckNew(rule.native()); err != nil {
 			return nil, err

@@ -352,7 +352,7 @@ func (d *Door) DenialUses() []usage.Use {
 // definitionOf identifies what a rule checks, in any mode and with any exclusions: an author who excludes a lock still
 // needs the counts of the other paths. Created is the zxid that has created the rule's node.
 func definitionOf(rule Rule, created int64) string {
-	rule.Mode, rule.Previous, rule.Before, rule.Exclude = "", "", nil, nil
+	rule.Mode, rule.Previous, rule.Before, rule.Exclude, rule.Level7Reads = "", "", nil, nil, false
 	text, _ := json.Marshal(rule) // the rule was parsed from JSON
 	return fmt.Sprintf("%x-%.12x", created, sha256.Sum256(text))
 }

@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/native/expression"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -70,14 +72,14 @@ func paramsPath(pattern, written string) (path string, ok bool) {
 	return path, ok
 }
 
-// showParams gives each operation the node with its parameters, as it is before the write.
-func (v *view) showParams(pattern string, write *sdk.Write) {
+// showParams gives each operation the node with its parameters, from a state that reads through the view.
+func (v *view) showParams(pattern string, state sdk.Tree, write *sdk.Write) {
 	nodes := make(map[string]*sdk.Node)
 	for i := range write.Ops {
 		path, ok := paramsPath(pattern, write.Ops[i].Path)
 		if nodes[path] == nil {
 			if nodes[path] = new(sdk.Node); ok {
-				*nodes[path] = v.Get(path)
+				*nodes[path] = state.Get(path)
 			}
 		}
 		if write.Ops[i].Params, write.Ops[i].ParamsPath = nodes[path], path; v.err != nil {
@@ -95,6 +97,23 @@ func checkExpressionLevel(rule *Rule, level feature.Level) error {
 	}
 	return fmt.Errorf("%s %d for its expressions or parameters, and the cluster has level %d: "+
 		"once all members are upgraded, run 'grove member upgrade'", NeedsLevel, feature.RuleChecks, level)
+}
+
+// ReadsAsLevel7 reports whether the rule gets its parameters as they are before the write, and other nodes as JSON or YAML.
+func (c *call) ReadsAsLevel7() bool {
+	return c.rule.Level7Reads || !feature.Level(c.nodes.FeatureLevel()).Has(feature.RuleReads)
+}
+
+// checkReadsLevel refuses the key level7_reads and some expressions while members that cannot load them can run.
+func (r *Rule) checkReadsLevel(text []byte, level feature.Level) error {
+	var keys map[string]json.RawMessage
+	_ = json.Unmarshal(text, &keys) // checkRuleText has read it
+	costsLess := func(text string) bool { return expression.NeedsLevel8(text, r.Fuel) }
+	if level.Has(feature.RuleReads) || keys[fsm.Level7Reads] == nil && !slices.ContainsFunc(r.expressions(), costsLess) {
+		return nil
+	}
+	return fmt.Errorf("%s %d, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
+		NeedsLevel, feature.RuleReads, level)
 }
 
 // quotesPrivate reports whether the reason can quote a node that the writer may not read. The author of a module or of a

@@ -41,7 +41,8 @@ func (d *Door) Judge(ctx context.Context, session int64, who []sdk.Identity, op 
 }
 
 // JudgeEagerly is Judge for a write whose session has earlier writes that are not applied yet. If a rule needs what one of
-// them changes, the verdict is Early, and nothing is counted or listed.
+// them changes, the verdict is Early, and nothing is counted or listed. It is also Early instead of a refusal that depends
+// on stored nodes, until the member has caught up.
 func (d *Door) JudgeEagerly(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) Verdict {
 	verdict, j := d.judge(ctx, session, who, op, pending)
 	j.commit()
@@ -94,6 +95,7 @@ type judgement struct {
 	warnGuards *guardSet // of the rules and checks that only warn, whose reads must not use up the limits of the others; nil for none
 
 	warnerFilled bool // such a rule has filled in defaults
+	refusedByACL bool // the author of a rule may not read a written node
 }
 
 // result is what one rule has done with a write, or with an operation that bypassed it.
@@ -119,6 +121,9 @@ func (j *judgement) askAll(ctx context.Context, rules []*active, verdict *Verdic
 			verdict.Refusal, verdict.Early = j.ask(ctx, rules[i], false)
 		}
 	}
+	if verdict.Refusal != nil && j.mayBeStale() {
+		verdict.Refusal, verdict.Early = nil, true
+	}
 	if verdict.admits() {
 		if j.tell(verdict); j.op != j.sent {
 			verdict.Filled = j.op
@@ -128,6 +133,11 @@ func (j *judgement) askAll(ctx context.Context, rules []*active, verdict *Verdic
 	if j.warnerFilled { // otherwise only warnings depend on these reads, and busy nodes must not fail the write
 		verdict.Guards = append(verdict.Guards, j.warnGuards.list...)
 	}
+}
+
+// mayBeStale reports whether the rules have read nodes of which this member may lack an acknowledged change.
+func (j *judgement) mayBeStale() bool {
+	return (len(j.guards.list) > 0 || j.refusedByACL) && footprint.Lags(j.pending)
 }
 
 func (v *Verdict) admits() bool { return v.Refusal == nil && !v.Early }

@@ -90,6 +90,9 @@ type Rule struct {
 
 	Exclude []string `json:"exclude,omitempty"` // globs of the nodes that the rule skips; from feature level 7 on
 
+	// The raise to feature level 8 adds this key to the stored rules whose verdicts would change. Authors do not write it.
+	Level7Reads bool `json:"level7_reads,omitempty"`
+
 	globs    []sdk.Glob
 	excluded exclusions
 

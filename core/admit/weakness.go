@@ -71,15 +71,9 @@ func (r *Rule) Mismatches() []string {
 	return mismatch.Find(r.format(), r.Schema, r.expressions())
 }
 
-// FormatWarning returns a warning if the rule parses data and names no format, or names JSON and accepts YAML.
-// Otherwise it returns "". Only for a missing format does it call sample, which returns some stored values.
+// FormatWarning returns a warning if the rule parses data and names no format. Otherwise it returns "". Only for a missing
+// format does it call sample, which returns some stored values.
 func (r *Rule) FormatWarning(sample func() [][]byte) string {
-	if r.Format == "json" && r.Schema == nil {
-		if u := r.usage(); u.ParsedElse && !u.ParsedNew {
-			return "the rule accepts data that is not JSON, because after.data(), before.data() and params also read YAML: " +
-				"add a schema, or a check that reads new, such as `new.weight >= 0`"
-		}
-	}
 	if r.Format != "" || r.Schema == nil && !r.usage().Parsed {
 		return ""
 	}

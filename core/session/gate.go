@@ -25,6 +25,7 @@ type gate interface {
 	AwaitTurn(ctx context.Context, who []sdk.Identity, op *sdk.Op) (end func(applied bool))
 	Pace(ctx context.Context, op *sdk.Op)
 	JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) Verdict
+	AwaitAcknowledged(ctx context.Context) error
 	Shortage(who []sdk.Identity, op *sdk.Op) *sdk.Rejection
 	AuditRefusal(who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection)
 	Applied(kind sdk.OpKind, took time.Duration, alone bool)
@@ -76,6 +77,7 @@ func (openGate) MaxMemory() int64                                              {
 func (openGate) Exceeds(sdk.MemoryUse)                                         {}
 func (openGate) Release()                                                      {}
 func (openGate) Pace(context.Context, *sdk.Op)                                 {}
+func (openGate) AwaitAcknowledged(context.Context) error                       { return nil }
 func (openGate) Shortage([]sdk.Identity, *sdk.Op) *sdk.Rejection               { return nil }
 func (openGate) AuditRefusal([]sdk.Identity, *sdk.Op, *sdk.Rejection)          {}
 

@@ -34,6 +34,7 @@ type pending struct {
 	record []byte          // of a write: as proposed
 	extras *extras         // of a proposed write; nil for none
 	seq    uint64          // of a write: its txn.Txn.Seq
+	number uint64          // of a write: its place among those that the session has submitted, from 1
 	rests  bool            // of a write: it is judged only when the writes before it are applied
 	renews bool            // of a write: it is a renewal that the leader may carry out without the log
 	keys   []footprint.Key // of a proposed write: what Served.changes counts for it

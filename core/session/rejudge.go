@@ -50,7 +50,7 @@ func (r *rejudger) run(life context.Context) {
 			return
 		}
 		record, who, renewals := p.record, p.who, r.nextRenewals()
-		r.cameBack = false
+		r.cameBack, r.s.lag.judging = false, p.number
 		r.s.mu.Unlock()
 		if len(renewals) > 0 {
 			r.renew(life, renewals)
@@ -67,6 +67,10 @@ func (r *rejudger) run(life context.Context) {
 // full, and Apply would return the write. Apply checks every verdict.
 func (r *rejudger) judgeOne(life context.Context, record []byte, who []sdk.Identity) {
 	t := decode(record)
+	if r.s.catchUp(life) != nil {
+		r.actOnVerdict(record, &t.Op, &Verdict{Refusal: &sdk.Rejection{Op: -1, Code: sdk.CodeOperationTimeout}}, new(turn))
+		return
+	}
 	r.s.gate.Pace(life, &t.Op)
 	held := turn(r.s.gate.AwaitTurn(life, who, &t.Op))
 	defer held.end(false)

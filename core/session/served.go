@@ -63,6 +63,7 @@ type Served struct {
 	pingsDue      bool   // a timer will call answerPings
 	reserved      reservations
 	rejudger      rejudger
+	lag           lag
 	refusals      refusals
 	warnings      warnings
 	receipts      receipts

@@ -17,8 +17,9 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 	s.turns.letCatchUp()
 	s.mu.Lock()
 	who, behindUnjudged := s.login.who, s.waiting.count(unjudged) > 0
+	s.lag.arrived++
+	write := pending{cookie: cookie, kind: op.Kind, who: who, state: unjudged, number: s.lag.arrived, came: Elapsed()}
 	s.mu.Unlock()
-	write := pending{cookie: cookie, kind: op.Kind, who: who, state: unjudged, came: Elapsed()}
 	var verdict Verdict
 	var held turn // until the write is proposed
 	defer held.end(false)

@@ -43,3 +43,6 @@ var ForeignKeys = map[string][]string{
 	"builtin": {"ratchet", "schema", "cel", "checks", "params", "module", "message", "format", "descriptors", "message_type", "fuel", "memory", "defaults"},
 	"module":  {"ratchet", "schema", "cel", "checks", "builtin", "message", "format", "descriptors", "message_type"},
 }
+
+// WithoutLevel7Reads gives a stored rule the meaning of a new rule; see admit.Rule.Level7Reads.
+var WithoutLevel7Reads = Edits{"level7_reads": nil}

@@ -122,7 +122,7 @@ func Meaning(data []byte) []byte {
 	if err != nil {
 		return data
 	}
-	r.Before, r.Previous = nil, ""
+	r.Before, r.Previous, r.Level7Reads = nil, "", false
 	SetEdition(r, max(r.Edition, 1))
 	var text string
 	if json.Unmarshal(r.Settings, &text) == nil { // a validator gets the text, which a file cannot tell from JSON

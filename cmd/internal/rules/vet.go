@@ -199,6 +199,9 @@ func (v *Vetting) Check(r *admit.Rule) {
 func (v *Vetting) Edit(wanted Edits) Change {
 	return func(s Succession, current []byte) ([]byte, error) {
 		next, err := wanted.Apply(current)
+		if err == nil {
+			next, err = WithoutLevel7Reads.Apply(next)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -19,7 +19,6 @@ type Admission struct {
 	Door  *admit.Door
 	Store *store.Store
 	Large *Large
-	Sync  func(context.Context) error // brings the store up to date; see sdk.Syncer
 
 	// NoRoom is set while the server lacks room. It returns the refusal of a transaction on keys that would put.
 	NoRoom func() *sdk.Rejection
@@ -68,8 +67,12 @@ func (a Admission) Judge(ctx context.Context, session int64, who []sdk.Identity,
 		if judged := some && a.mayJudge(op); op.Kind == sdk.OpKeys && (judged || a.NoRoom != nil) {
 			return a.judgeKeys(ctx, session, who, op, pending)
 		} else if judged {
-			verdict, current := a.judgeExpanded(ctx, session, who, op, pending)
+			verdict, count, current := a.judgeExpanded(ctx, session, who, op, pending)
+			if verdict.Refusal != nil && footprint.Lags(pending) { // the stored nodes decide which operations the write has
+				return admit.Verdict{Early: true}
+			}
 			if looks++; current || looks > maxSecondLooks {
+				count()
 				return verdict
 			}
 		} else if verdict := a.Door.JudgeEagerly(ctx, session, who, op, pending); verdict.Early || verdict.Rules == version || !isCompound(op) {
@@ -96,10 +99,13 @@ func onlySubtree(op *sdk.Op) (root string) {
 }
 
 // judgeExpanded judges the plain operations that result from a write. It reports false with a refusal that rests on nodes
-// which have changed since.
-func (a Admission) judgeExpanded(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) (admit.Verdict, bool) {
-	if pending != nil && pending.Changes(footprint.Key{Aspect: footprint.Anything}) {
-		return admit.Verdict{Early: true}, true
+// which have changed since. The caller calls count if the verdict stands.
+func (a Admission) judgeExpanded(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending,
+) (verdict admit.Verdict, count func(), current bool) {
+	root, count := onlySubtree(op), func() {}
+	// JudgeSubtree counts at once and can take seconds, so the member catches up first.
+	if pending != nil && (pending.Changes(footprint.Key{Aspect: footprint.Anything}) || root != "" && pending.Lags()) {
+		return admit.Verdict{Early: true}, count, true
 	}
 	var size int64
 	var refusal *sdk.Rejection
@@ -110,31 +116,30 @@ func (a Admission) judgeExpanded(ctx context.Context, session int64, who []sdk.I
 		}
 	}
 	if refusal != nil {
-		return admit.Verdict{Refusal: refusal}, true
+		return admit.Verdict{Refusal: refusal}, count, true
 	}
 	e := store.Get(a.Store, func(s *fsm.State) *expansion { return expand(s, op) })
 	if e.refusal != nil {
-		return admit.Verdict{Refusal: e.refusal}, true
+		return admit.Verdict{Refusal: e.refusal}, count, true
 	}
 	plain := &sdk.Op{Kind: sdk.OpMulti, Ops: e.ops}
 	if op.Kind != sdk.OpMulti && len(e.ops) == 1 {
 		plain = &e.ops[0]
 	}
-	var verdict admit.Verdict
-	if root := onlySubtree(op); root != "" && len(plain.Ops) > 1 {
+	if root != "" && len(plain.Ops) > 1 {
 		verdict = admit.JudgeSubtree(ctx, a.Door, session, who, root, plain, pending)
 	} else {
-		verdict = a.Door.JudgeEagerly(ctx, session, who, plain, pending)
+		verdict, count = a.Door.Try(ctx, session, who, plain, pending)
 	}
 	verdict.Guards = slices.Concat(verdict.Guards, e.guards)
 	if verdict.Refusal == nil {
-		return e.translate(verdict, op), true
+		return e.translate(verdict, op), count, true
 	}
 	if refusal := *verdict.Refusal; refusal.Op >= 0 {
 		refusal.Op = e.origins[refusal.Op]
 		verdict.Refusal = &refusal
 	}
-	return verdict, store.Get(a.Store, func(s *fsm.State) bool {
+	return verdict, count, store.Get(a.Store, func(s *fsm.State) bool {
 		return !slices.ContainsFunc(e.guards, func(g txn.Guard) bool { return !s.Holds(&g) })
 	})
 }

@@ -116,14 +116,8 @@ func (a Admission) judgeKeys(ctx context.Context, session int64, who []sdk.Ident
 		} else {
 			verdict, count = a.judgeLarge(ctx, session, who, op, writes, pending)
 		}
-		if verdict.Early {
+		if verdict.Early || verdict.Refusal != nil && footprint.Lags(pending) {
 			return admit.Verdict{Early: true}
-		}
-		if verdict.Refusal != nil && looks == 0 && a.Sync(ctx) != nil {
-			return admit.Verdict{Refusal: &sdk.Rejection{Op: -1, Code: sdk.CodeOperationTimeout}}
-		}
-		if verdict.Refusal != nil && t == nil && looks == 0 { // it has no guards that could tell whether it stands
-			continue
 		}
 		if verdict.Refusal == nil || store.Get(a.Store, func(s *fsm.State) bool { return stands(s, op, verdict.Guards, looks) }) {
 			count()

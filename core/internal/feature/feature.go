@@ -118,6 +118,8 @@ const (
 	AnonymousKeys Feature = 8 // an ACL entry for etcd's clients lets no client without a login change a key
 
 	SharedACLs Feature = 8 // a block of the change log on disk has each ACL once
+
+	RuleReads Feature = 8 // a rule reads other nodes in its format and its parameters after the write, and loops over optional values
 )
 
 // Has reports whether a cluster at this level uses a feature.

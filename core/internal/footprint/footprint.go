@@ -28,11 +28,17 @@ type Key struct {
 	Aspect Aspect
 }
 
-// Pending tells a validator about the earlier writes of a session that are not applied yet.
+// Pending tells a validator about the earlier writes that this member has not applied yet.
 type Pending interface {
-	// Changes reports whether one of those writes may change a key.
+	// Changes reports whether an earlier write of the session may change a key.
 	Changes(key Key) bool
+	// Lags reports whether the member may lack a write that another member acknowledged before this write arrived. After
+	// true, the member catches up before the session has the write judged again.
+	Lags() bool
 }
+
+// Lags is [Pending.Lags]. It reports false for nil.
+func Lags(pending Pending) bool { return pending != nil && pending.Lags() }
 
 // Append appends the keys that a write may change. They share memory with the write.
 func Append(keys []Key, op *sdk.Op) []Key {

@@ -168,6 +168,7 @@ func (m *Machine) applyRaise(level feature.Level) {
 	if !m.Level.Has(feature.AtomicMemberList) {
 		m.Tree.Unversion(MembersPath, nil)
 	}
+	keepsReads := !m.Level.Has(feature.RuleReads) && level.Has(feature.RuleReads)
 	if m.Level = level; level.Has(feature.StoredBytes) {
 		m.adoptLevel()
 	}
@@ -175,6 +176,9 @@ func (m *Machine) applyRaise(level feature.Level) {
 		m.writeMemberList()
 	}
 	m.fixAuthors()
+	if keepsReads {
+		m.keepRuleReads()
+	}
 	m.notify(LevelRaised, nil)
 }
 

@@ -72,6 +72,15 @@ func (s *Session) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 	}
 }
 
+// AwaitAcknowledged waits until this member has applied all acknowledged writes. After an error, the write fails.
+func (s *Session) AwaitAcknowledged(ctx context.Context) error {
+	err := s.cfg.Sync(ctx)
+	if err != nil {
+		s.cfg.Contention.Done(s.id)
+	}
+	return err
+}
+
 // checkFilled repeats the checks that depend on the size, for a write with its defaults.
 func (s *Session) checkFilled(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if refusal := cmp.Or(s.checkSize(who, op), s.checkLarge(who, op)); refusal != nil {
@@ -102,7 +111,7 @@ func (s *Session) Pace(ctx context.Context, op *sdk.Op) {
 }
 
 func (s *Session) validators() compound.Admission {
-	return compound.Admission{Door: s.cfg.Validators, Store: s.cfg.Store, Large: s.cfg.LargeDeletes, Sync: s.cfg.Sync}
+	return compound.Admission{Door: s.cfg.Validators, Store: s.cfg.Store, Large: s.cfg.LargeDeletes}
 }
 
 // checkReadOnly refuses the writes of a session that can only read. It lets the operators' requests pass that need no

@@ -84,6 +84,7 @@ func exportRule(ctx context.Context, c *client.Client, space, name string, data 
 		strict["strict"] = json.RawMessage(strconv.FormatBool(r.Strict))
 	}
 	strict["edition"] = exportedEdition(&r.Rule)
+	maps.Copy(strict, rules.WithoutLevel7Reads)
 	if data, err = strict.Apply(data); err != nil {
 		return nil, err
 	}

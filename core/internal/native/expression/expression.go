@@ -36,18 +36,18 @@ type Config struct {
 	Text    string
 	Message string // the reason when Text is false, as it stands; "": the expression itself
 	Checks  []Check
-	Params  bool                           // the operations come with parameters
-	Objects bool                           // only an object has optional fields: to ask another value for one is an error
-	Ratchet bool                           // a check spares data whose fields the write does not change
-	Parse   func(data []byte) (any, error) // returns a value as schema.ParseJSON does
-	Parses  func(path string) bool         // reports whether Parse is also for another node; nil: for none
-	Fuel    uint64                         // 0: the default
+	Params  bool                                // the operations come with parameters
+	Objects bool                                // only an object has optional fields: to ask another value for one is an error
+	Ratchet bool                                // a check spares data whose fields the write does not change
+	Parse   func(data []byte) (any, error)      // returns a value as schema.ParseJSON does
+	Parses  func(path string, level7 bool) bool // reports whether Parse is also for another node; nil: for none
+	Fuel    uint64                              // 0: the default
 }
 
 // Expression holds the compiled expressions of a rule. Many goroutines may use it at once.
 type Expression struct {
 	parse  func(data []byte) (any, error)
-	parses func(path string) bool
+	parses func(path string, level7 bool) bool
 	fuel   uint64
 	grows  bool // see tank
 	checks []*check

@@ -21,9 +21,10 @@ var treeType = types.NewOpaqueType("Tree")
 
 var parseAny = document.Parser("")
 
-// parserOf returns the parser for another node. The format of a rule is that of the nodes which it judges.
+// parserOf returns the parser for another node.
 func (v *variables) parserOf(path string) func([]byte) (any, error) {
-	if v.parses != nil && v.parses(path) {
+	rule, ok := v.write.Listener.(interface{ ReadsAsLevel7() bool })
+	if v.parses != nil && v.parses(path, ok && rule.ReadsAsLevel7()) {
 		return v.parse
 	}
 	return parseAny

@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"cel.dev/cel-go/cel"
-	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/types"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -15,8 +14,6 @@ type Usage struct {
 	NonObjects bool // [Config.Objects] changes their meaning
 	New, Old   bool // the data of the operation
 	Parsed     bool // that data as a value, which depends on its format
-	ParsedNew  bool // the written data as a value
-	ParsedElse bool // the parameters or another node as a value
 	Tree       bool // other nodes
 	Metadata   bool // they may refuse an operation without data, for example for its path or its caller
 }
@@ -35,17 +32,10 @@ func UsageOf(texts []string) (u Usage) {
 		u.New = u.New || s.usesAny("new", "newText", "newBytes")
 		u.Old = u.Old || s.usesAny(oldVariables...)
 		u.Parsed = u.Parsed || s.usesAny("new", "old")
-		u.ParsedNew = u.ParsedNew || s.usesAny("new")
-		u.ParsedElse = u.ParsedElse || s.usesAny("params") || s.callsData()
 		u.Tree = u.Tree || s.usesAny(treeVariables...)
 		u.Metadata = u.Metadata || s.mayRefuseWithoutData()
 	}
 	return u
-}
-
-// callsData reports whether the expression calls before.data or after.data.
-func (s *source) callsData() bool {
-	return len(ast.MatchDescendants(ast.NavigateAST(s.checked.NativeRep()), ast.FunctionMatcher("data"))) > 0
 }
 
 // usageFuel limits the evaluation in mayRefuseWithoutData.

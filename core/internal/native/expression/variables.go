@@ -34,7 +34,7 @@ type variables struct {
 	write  *sdk.Write
 	op     *sdk.WriteOp
 	parse  func([]byte) (any, error)
-	parses func(path string) bool // see Config.Parses
+	parses func(path string, level7 bool) bool // see Config.Parses
 
 	tank     tank
 	read     *others // nil until it is needed
