@@ -142,7 +142,7 @@ JSValue api_write(JSContext *js, const grove_write *write) {
 
 enum { GET, GET_AFTER, CHILDREN, CHILDREN_AFTER, PARAMS, WARN, FUNCTIONS };
 
-static const char *const function_names[FUNCTIONS] = {"get", "getAfter", "children", "childrenAfter", "params", "warn"};
+static const char *const function_names[FUNCTIONS] = {"getBefore", "getAfter", "childrenBefore", "childrenAfter", "params", "warn"};
 
 static JSValue call_host(JSContext *js, JSValueConst self, int argc, JSValueConst *argv, int function) {
 	if (api_call.write == NULL)

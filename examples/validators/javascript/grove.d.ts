@@ -55,10 +55,10 @@ declare namespace grove {
   /** Returns the names of a node's children after the whole transaction, or null without the node. Needs --reads tree. */
   function childrenAfter(path: string): string[] | null;
   /** Like getAfter, but before the transaction. A rule across nodes needs getAfter. */
-  function get(path: string): Node | null;
+  function getBefore(path: string): Node | null;
   /** Like childrenAfter, but before the transaction. */
-  function children(path: string): string[] | null;
-  /** Returns the node that the rule names with --params as it is before the transaction, or null. */
+  function childrenBefore(path: string): string[] | null;
+  /** Returns the node that the rule names with --params as the whole transaction would leave it, or null. */
   function params(): Node | null;
   /** Sends the client a warning if the write succeeds. */
   function warn(text: string): void;

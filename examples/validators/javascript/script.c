@@ -2,6 +2,7 @@
  * script.c loads the script from the rule's settings, and turns its results into verdicts. It frees no JavaScript values,
  * because each write starts from the snapshot of the heap.
  */
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -120,6 +121,31 @@ static JSModuleDef *refuse_import(JSContext *js, const char *name, void *opaque)
 	return NULL;
 }
 
+static bool is_name_part(char c) { return isalnum((unsigned char)c) || c == '_' || c == '$'; }
+
+/*
+ * refuse_unnamed_state refuses a script that calls grove.get or grove.children. It spoils each mention in the source, so
+ * that the compiler finds those outside of comments and strings.
+ */
+static grove_verdict refuse_unnamed_state(char *source, size_t size) {
+	bool found = false;
+	for (char *at = source; (at = strstr(at, "grove.")) != NULL; at++) {
+		char *name = at + strlen("grove.");
+		size_t length = strncmp(name, "get", 3) == 0 ? 3 : strncmp(name, "children", 8) == 0 ? 8 : 0;
+		if (length > 0 && !is_name_part(name[length]) && (at == source || (!is_name_part(at[-1]) && at[-1] != '.'))) {
+			*name = '@';
+			found = true;
+		}
+	}
+	if (!found || !JS_IsException(JS_Eval(js, source, size, FILE_NAME, JS_EVAL_TYPE_MODULE | JS_EVAL_FLAG_COMPILE_ONLY)))
+		return GROVE_ADMIT;
+	grove_text reason = {0};
+	put_lines(&reason, JS_ToCString(js, JS_GetPropertyStr(js, JS_GetException(js), "stack")));
+	grove_put(&reason, "grove.get and grove.children do not say which state they read: write grove.getAfter and "
+	                   "grove.childrenAfter to see the result of the transaction, or grove.getBefore and grove.childrenBefore");
+	return grove_refuse_text(0, GROVE_BAD_ARGUMENTS, &reason);
+}
+
 /* With this export, the server refuses to install a rule without a script. */
 __attribute__((export_name("grove_needs_settings"))) void grove_needs_settings(void) {}
 
@@ -139,6 +165,10 @@ grove_verdict grove_configure_with(grove_bytes settings) {
 	validate = JS_GetPropertyStr(js, JS_GetModuleNamespace(js, JS_VALUE_GET_PTR(module)), "validate");
 	if (!JS_IsFunction(js, validate))
 		return grove_refuse(0, "the script must export a function named validate");
+
+	grove_verdict verdict = refuse_unnamed_state(source, settings.size);
+	if (verdict != GROVE_ADMIT)
+		return verdict;
 
 	JS_RunGC(runtime);
 	JSMemoryUsage usage;

@@ -36,6 +36,11 @@ cases: [{create: /a, expect: deny, reason: "line 3: Error: no"}]
 END
 passes inline.yaml
 
+# A comment or a string may name grove.get.
+echo 'export const validate = () => "grove.children()".length > 0; // grove.get()' >mention.js
+echo 'cases: [{create: /a, expect: admit}]' >mention.yaml
+passes mention.yaml --settings mention.js
+
 # Each write to /s/state keeps 4 MiB. Large writes between them make the module replace its buffer.
 cat >large.yaml <<END
 rule: {space: /s}
@@ -55,6 +60,9 @@ does_not_load 'export function validate() {\n  return 1 +;\n}' 'settings refused
 does_not_load 'export const validate = () => true;\nawait 1;\nmissing();' 'settings refused: line 3: ReferenceError'
 does_not_load 'function validate() { return true }' 'must export a function named validate'
 does_not_load 'import * as z from "zod";' "cannot import 'zod'"
-does_not_load 'grove.get("/a");' 'work only during validate'
+does_not_load 'grove.getBefore("/a");' 'work only during validate'
+does_not_load '// grove.get\nexport function validate() {\n  return !grove.get("/a");\n}' 'line 3: grove.get and grove.children do not say'
+# shellcheck disable=SC2016 # the dollar sign is JavaScript's
+does_not_load 'export const validate = () => `${grove.children("/a")}`;' 'line 1: grove.get and grove.children do not say'
 does_not_load 'for (;;);' 'settings: fuel exhausted'
 echo 'ok javascript'

@@ -8,6 +8,7 @@ const recurse = () => recurse() + 1;
 const probes = {
   broken: (op) => broken(op),
   eval: (op, write) => eval(op.data),
+  limit: () => true,
   text: (op) => `<${op.data}> has ${op.data.length}`,
   bytes: (op) => `<${op.bytes}>`,
   json: (op) => `${JSON.parse(op.data).length} items`,

@@ -7,7 +7,8 @@ cases:
 - {set: /s/eval, as: ["ip:10.0.0.2"], data: "write.identities.some((who) => who.id === '10.0.0.2')", expect: admit}
 - {set: /s/eval, data: "Date.now() === write.time", expect: admit}
 - {set: /s/eval, data: "grove.params().data === '5'", expect: admit}
-- {set: /s/eval, data: "grove.get(op.path).data === 'before' && grove.getAfter(op.path).data === op.data", expect: admit}
-- {set: /s/eval, data: "grove.get('/s/none') === null && grove.children('/s/none') === null", expect: admit}
-- {create: /s/list/eval, data: "`${grove.children('/s/list')} ${grove.childrenAfter('/s/list')}`", expect: deny, reason: "a,b a,b,eval"}
-- {set: /s/eval, data: "!grove.get()", expect: deny, reason: takes a string}
+- {multi: [{set: /s/eval, data: "grove.params().data === 'true'"}, {set: /s/limit, data: "true"}], expect: admit}
+- {set: /s/eval, data: "grove.getBefore(op.path).data === 'before' && grove.getAfter(op.path).data === op.data", expect: admit}
+- {set: /s/eval, data: "grove.getBefore('/s/none') === null && grove.childrenBefore('/s/none') === null", expect: admit}
+- {create: /s/list/eval, data: "`${grove.childrenBefore('/s/list')} ${grove.childrenAfter('/s/list')}`", expect: deny, reason: "a,b a,b,eval"}
+- {set: /s/eval, data: "!grove.getBefore()", expect: deny, reason: takes a string}

@@ -14,11 +14,11 @@ cases:
 - {multi: [{create: /s/eval, data: "true"}, {create: /s/text, data: b}], expect: deny, reason: <b>}
 - {multi: [{create: /s/eval, data: "try { write.ops.reverse() } catch {} true"}, {create: /s/text, data: b}], expect: deny, reason: <b>}
 # Exceptions
-- {create: /s/broken, expect: deny, reason: "line 3, from line 9, from line 21: TypeError"}
+- {create: /s/broken, expect: deny, reason: "line 3, from line 9, from line 22: TypeError"}
 - {create: /s/eval, data: "throw true", expect: deny, reason: "the script threw: true"}
 - {create: /s/eval, data: "throw Object.create(null)", expect: deny, reason: not printable}
 - {create: /s/eval, data: "try { op.old } catch {} true", expect: deny, reason: --reads old}
-- {create: /s/eval, data: "try { grove.get('/s') } catch {} true", expect: deny, reason: --reads tree}
+- {create: /s/eval, data: "try { grove.getBefore('/s') } catch {} true", expect: deny, reason: --reads tree}
 # Promises
 - {create: /s/eval, data: "(async () => await true)()", expect: admit}
 - {create: /s/eval, data: "(async () => await 'late')()", expect: deny, reason: late}

@@ -5,12 +5,12 @@ deny contains "grows too fast" if input.replicas > grove.old().replicas + grove.
 
 pool := sprintf("/shop/pools/%s", [input.pool])
 
-deny contains sprintf("choose a pool from %v", [grove.children("/shop/pools")]) if {
+deny contains sprintf("choose a pool from %v", [grove.childrenAfter("/shop/pools")]) if {
 	input.pool
-	not grove.exists(pool)
+	not grove.existsAfter(pool)
 }
 
-deny contains "the pool is too small" if input.replicas > grove.get(pool).size
+deny contains "the pool is too small" if input.replicas > grove.getAfter(pool).size
 
 deny contains "must not be ephemeral" if grove.write().ephemeral
 
@@ -21,7 +21,7 @@ deny contains sprintf("only the deployer may delete %s", [grove.write().path]) i
 
 deny contains sprintf("the service %s uses this pool", [name]) if {
 	grove.operation() == "delete"
-	not grove.exists(grove.write().path)
-	some name in grove.children("/shop/services")
-	grove.write().path == sprintf("/shop/pools/%s", [grove.get(sprintf("/shop/services/%s", [name])).pool])
+	not grove.existsAfter(grove.write().path)
+	some name in grove.childrenAfter("/shop/services")
+	grove.write().path == sprintf("/shop/pools/%s", [grove.getAfter(sprintf("/shop/services/%s", [name])).pool])
 }

@@ -205,6 +205,10 @@ impl File<'_> {
             _ if name == "print" => {}
             Some(&arity) if arguments == arity || arguments == arity + 1 => {} // an extra argument receives the result
             Some(arity) => return Err(function.span().error(&format!("{name} takes {arity} arguments, not {arguments}"))),
+            None if functions.contains_key(&format!("{name}After")) && name.starts_with("grove.") => {
+                let text = format!("{name} does not say which state it reads: write {name}After to see the result of the transaction");
+                return Err(function.span().error(&format!("{text}, or {name}Before")));
+            }
             None => return Err(function.span().error(&format!("the function {name} is undefined or not supported"))),
         }
         let pattern = match patterns::argument(&name) {

@@ -14,9 +14,12 @@ pub const FUNCTIONS: &[Function] = &[
     ("grove.write", 0, |_| CURRENT.with_borrow(|op| Ok(op.write.clone().into()))),
     ("grove.old", 0, |_| CURRENT.with_borrow(old)),
     ("grove.params", 0, |_| params()),
-    ("grove.get", 1, |args| value(&tree()?.get(path(&args[0])?))),
-    ("grove.exists", 1, |args| Ok(tree()?.get(path(&args[0])?).present.into())),
-    ("grove.children", 1, |args| Ok(strings(tree()?.children(path(&args[0])?).iter().flatten().map(|name| Text(name))))),
+    ("grove.getAfter", 1, |args| value(&tree(|op| op.after)?.get(path(&args[0])?))),
+    ("grove.getBefore", 1, |args| value(&tree(|op| op.before)?.get(path(&args[0])?))),
+    ("grove.existsAfter", 1, |args| Ok(tree(|op| op.after)?.get(path(&args[0])?).present.into())),
+    ("grove.existsBefore", 1, |args| Ok(tree(|op| op.before)?.get(path(&args[0])?).present.into())),
+    ("grove.childrenAfter", 1, |args| children(tree(|op| op.after)?, &args[0])),
+    ("grove.childrenBefore", 1, |args| children(tree(|op| op.before)?, &args[0])),
     ("time.now_ns", 0, |_| CURRENT.with_borrow(|op| Ok((op.millis * 1_000_000).into()))),
 ];
 
@@ -27,7 +30,8 @@ struct Operation {
     millis: i64,
     write: BTreeMap<Value, Value>,
     old: Option<Node<'static>>,
-    tree: Option<&'static dyn Tree>,
+    before: Option<&'static dyn Tree>,
+    after: Option<&'static dyn Tree>,
 }
 
 thread_local!(static CURRENT: RefCell<Operation> = RefCell::default());
@@ -58,7 +62,8 @@ pub fn begin(write: &Write, index: usize) {
         millis: write.time,
         write: fields.into_iter().map(|(key, value)| (key.into(), value)).collect(),
         old: op.old.as_ref().map(|old| Node { data: Some(old.data().to_vec().into()), ..*old }),
-        tree: grove_guest::after(write),
+        before: grove_guest::before(write),
+        after: grove_guest::after(write),
     });
 }
 
@@ -73,8 +78,12 @@ fn path(argument: &Value) -> Result<&[u8]> {
     }
 }
 
-fn tree() -> Result<&'static dyn Tree> {
-    CURRENT.with_borrow(|op| op.tree).ok_or(anyhow!("the rule needs --reads tree"))
+fn tree(state: fn(&Operation) -> Option<&'static dyn Tree>) -> Result<&'static dyn Tree> {
+    CURRENT.with_borrow(state).ok_or(anyhow!("the rule needs --reads tree"))
+}
+
+fn children(tree: &dyn Tree, parent: &Value) -> Result<Value> {
+    Ok(strings(tree.children(path(parent)?).iter().flatten().map(|name| Text(name))))
 }
 
 fn params() -> Result<Value> {

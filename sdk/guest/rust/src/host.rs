@@ -80,7 +80,7 @@ fn report_panics() {
 }
 
 /// The tree of the server.
-struct Host;
+pub(crate) struct Host;
 
 impl Tree for Host {
     fn get(&self, path: &[u8]) -> Node<'static> {

@@ -111,6 +111,14 @@ pub fn after(write: &Write) -> Option<&'static dyn Tree> {
     }
 }
 
+/// Returns `write.tree` without the lifetime of the write; none outside of a module.
+pub fn before(write: &Write) -> Option<&'static dyn Tree> {
+    #[cfg(target_arch = "wasm32")]
+    return write.tree.map(|_| &host::Host as &dyn Tree);
+    #[cfg(not(target_arch = "wasm32"))]
+    return after(write);
+}
+
 /// Makes a module of a type that implements [`Validator`]. It stands once in a crate.
 #[macro_export]
 macro_rules! validator {

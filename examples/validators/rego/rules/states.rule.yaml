@@ -1,0 +1,4 @@
+paths: [/releases/*]
+reads: tree
+module: rego.wasm
+settings: states.rego
