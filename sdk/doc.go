@@ -6,6 +6,7 @@
 //	read, write and watch nodes               sdk/client
 //	take a lock, elect a leader, use a queue  sdk/recipes
 //	keep a copy of a subtree                  sdk/mirror, and over NATS sdk/mirror/natsmirror
+//	subscribe to changes                      sdk/mirror/natsmirror
 //	read and restore earlier versions         sdk/history
 //	manage accounts, roles and spaces         sdk/access
 //	write a validator module                  sdk/guest

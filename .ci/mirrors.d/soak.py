@@ -1,4 +1,7 @@
-"""Prints each update of Python's mirror for `grove soak --mirror`: soak.py ROOT ADDRESS,ADDRESS... CA_FILE <LOGIN"""
+"""Prints each update of a mirror for `grove soak --mirror`: soak.py ROOT ADDRESS,ADDRESS... CA_FILE [subscribe] <LOGIN
+
+With "subscribe", it prints the nodes after each transaction that a subscription delivers. A lost change shows in their sum.
+"""
 
 import asyncio
 import base64
@@ -6,12 +9,32 @@ import json
 import logging
 import ssl
 import sys
+from typing import Any
 
 import grove_nats
 import nats  # type: ignore[import-not-found,import-untyped,unused-ignore]
 
+BANK_NODES = 32
 
-async def main(root: str, addresses: str, ca_file: str) -> None:
+
+def show(fresh: bool, zxid: int, nodes: dict[str, bytes]) -> None:
+    encoded = {path: base64.b64encode(data).decode() for path, data in nodes.items()}
+    print(json.dumps({"Fresh": fresh, "Zxid": zxid, "Nodes": encoded}), flush=True)
+
+
+async def subscribe(connection: Any, root: str) -> None:
+    """After a gap, it prints nothing until each node has changed again."""
+    nodes: dict[str, bytes] = {}
+    zxid = 0
+    async for changes in grove_nats.subscribe(connection, "python", root, on_gap=nodes.clear, batch=500):
+        for change in changes:
+            if change.zxid > zxid and len(nodes) == BANK_NODES:
+                show(False, zxid, nodes)
+            if change.path != root and (change.zxid >= zxid or not nodes):  # a batch can come again
+                nodes[change.path], zxid = change.data, change.zxid
+
+
+async def main(root: str, addresses: str, ca_file: str, mode: str = "") -> None:
     user, _, password = sys.stdin.read().partition(":")
     tls = ssl.create_default_context(cafile=ca_file)
 
@@ -30,9 +53,10 @@ async def main(root: str, addresses: str, ca_file: str) -> None:
         max_reconnect_attempts=-1,
         error_cb=report,
     )
+    if mode:
+        await subscribe(connection, root)
     async for update in grove_nats.mirror(connection, root):
-        nodes = {path: base64.b64encode(data).decode() for path, data in update.nodes.items()}
-        print(json.dumps({"Fresh": update.fresh, "Zxid": update.zxid, "Nodes": nodes}), flush=True)
+        show(update.fresh, update.zxid, update.nodes)
 
 
 logging.basicConfig(format="%(asctime)s %(message)s")

@@ -1,9 +1,10 @@
-// A plain, an ordered and a durable subscriber of nats.js, for cmd/internal/checks/subscribers: subscribe.mjs SERVERS ACK_WAIT
-import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
-import { connect, nanos } from "@nats-io/transport-node";
+// A plain and an ordered subscriber of nats.js and a subscription of grove-nats, for cmd/internal/checks/subscribers:
+// subscribe.mjs SERVERS
+import { jetstream } from "@nats-io/jetstream";
+import { connect } from "@nats-io/transport-node";
+import { subscribe } from "grove-nats";
 
 const events = "grove.created.events.*";
-const ackWait = nanos(1000 * Number(process.argv[3]));
 const shortPulls = { expires: 2000, idle_heartbeat: 1000 }; // as the manual recommends
 
 // run connects, lets begin return the messages of a subscriber, and prints them.
@@ -17,8 +18,7 @@ async function run(name, begin) {
   const messages = await begin(connection);
   console.log(name, "ready");
   for await (const message of messages) {
-    console.log(name, message.subject.split(".").pop());
-    if (name === "durable") message.ack();
+    if (message.path !== "/events") console.log(name, (message.path ?? message.subject).split(/[./]/).pop());
   }
   throw new Error(`${name} has ended`);
 }
@@ -33,10 +33,5 @@ await Promise.all([
     const consumer = await jetstream(connection, { timeout: 3000 }).consumers.get("GROVE", { filter_subjects: events });
     return consumer.consume({ ...shortPulls });
   }),
-  run("durable", async (connection) => {
-    const manager = await jetstreamManager(connection);
-    await manager.consumers.add("GROVE", { durable_name: "js-durable", ack_policy: AckPolicy.Explicit, filter_subject: events, ack_wait: ackWait });
-    const consumer = await jetstream(connection).consumers.get("GROVE", "js-durable");
-    return consumer.consume({ ...shortPulls });
-  }),
+  run("durable", (connection) => subscribe(connection, "js-durable", "/events", { onGap: () => console.log("durable gap") })),
 ]);

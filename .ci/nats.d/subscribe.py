@@ -1,14 +1,14 @@
-"""A plain, an ordered and a durable subscriber of nats-py, for cmd/internal/checks/subscribers.
+"""A plain and an ordered subscriber of nats-py and a subscription of grove_nats, for cmd/internal/checks/subscribers.
 
-subscribe.py SERVERS ACK_WAIT
+subscribe.py SERVERS
 """
 
 import asyncio
 import sys
 from typing import Any
 
+import grove_nats
 import nats  # type: ignore[import-not-found,import-untyped,unused-ignore]
-from nats.js import api  # type: ignore[import-not-found,import-untyped,unused-ignore]
 
 EVENTS = "grove.created.events.*"
 
@@ -45,20 +45,10 @@ async def ordered() -> None:
 
 async def durable() -> None:
     connection = await connect("durable")
-    config = api.ConsumerConfig(ack_wait=int(sys.argv[2]))
-    subscription = await connection.jetstream().pull_subscribe(EVENTS, "py-durable", config=config)
     say("durable", "ready")
-    while True:
-        try:
-            messages = await subscription.fetch(10, timeout=2)
-        except TimeoutError:
-            continue
-        except nats.js.errors.ServiceUnavailableError:  # the consumer has no leader
-            await asyncio.sleep(0.25)
-            continue
-        for message in messages:
-            say("durable", message.subject)
-            await message.ack()
+    async for change in grove_nats.subscribe(connection, "py-durable", "/events", on_gap=lambda: say("durable", "gap")):
+        if change.path != "/events":
+            say("durable", change.path.removeprefix("/events/"))
 
 
 async def main() -> None:

@@ -1,14 +1,18 @@
-// Keeps a copy of a subtree of Grove through NATS. types.d.ts describes the exports.
+// Subscribes to Grove's changes through NATS, or keeps a copy of a subtree. types.d.ts describes the exports.
 //
 // This file imports only modules of Node.js. npm installs a directory as a link, and Node.js would then look for other
 // packages in the clone instead of the user's project.
 
 import { Buffer } from "node:buffer";
+import { randomUUID } from "node:crypto";
 import { unescape as unquote } from "node:querystring";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 
-/** @import { Change, Connection, Update } from "./types.js" */
-/** @typedef {{ connection: Connection, root: string, service: string, signal: AbortSignal | undefined }} Source */
+/** @import { Change, Connection, StreamChange, SubscribeOptions, Update } from "./types.js" */
+/** @typedef {{ connection: Connection, signal: AbortSignal | undefined }} Link */
+/** @typedef {Link & { root: string, service: string }} Source */
+/** @typedef {{ reply: string, streamSequence: number, identity: string, headers: Record<string, string>, body: Buffer }} Pulled */
 /** @typedef {{ path: string, data?: string, data_base64?: string, data_truncated?: boolean }} PageNode */
 /**
  * @typedef {object} Page A page of a snapshot. The last page says where the changes continue.
@@ -30,6 +34,10 @@ const resumeTime = 15_000; // for which a copy repeats a failed request before i
 const finalCodes = [-6, -8, -102, -115, -124]; // another attempt would get these again
 const noMessage = 10037; // JetStream's code if no message matches, which is a valid answer
 const batchSize = 500; // messages of the shared stream
+const noConsumer = 10014; // JetStream's code for a missing consumer
+const checkTime = 5000; // between two checks of a subscription's consumer
+const maxBatch = 1000;
+const gapKey = "grove-nats.gap"; // in a consumer's metadata until onGap has succeeded, so that the gap outlasts a crash
 
 export class Refused extends Error {
   name = "Refused";
@@ -121,7 +129,7 @@ export const mirror = async function* (connection, root, { service = "grove-serv
 
 /**
  * Throws if no further attempt can succeed after the error.
- * @param {Source} source
+ * @param {Link} link
  * @param {unknown} error
  */
 async function throwIfFinal({ connection, signal }, error) {
@@ -136,20 +144,40 @@ async function throwIfFinal({ connection, signal }, error) {
 }
 
 /**
+ * Makes the connection move to another member unless its member answers a ping.
+ * @param {Connection} connection
+ */
+async function leaveIfHung(connection) {
+  /** @typedef {{ connected: boolean, options: { timeout?: number }, transport: { socket?: { destroy(): void } } }} Protocol */
+  const { protocol } = /** @type {{ protocol?: Protocol }} */ (connection); // nats.js has no public way to the socket
+  if (!protocol?.connected) return;
+  const { transport } = protocol;
+  const pong = Promise.allSettled([connection.flush()]);
+  // It waits in steps, so that a blocked event loop does not count against the member.
+  for (let step = 0; step < 10; step++) if (await Promise.race([pong, sleep(timeout / 10)])) return;
+  if (protocol.transport !== transport) return;
+  protocol.options.timeout ??= 2000; // the next attempt may reach the same member, and would wait for 20 seconds
+  connection.reconnect().catch(() => {}); // it fails only if the program closes the connection
+  transport.socket?.destroy(); // nats.js would wait until the member has read all data
+}
+
+/**
  * Returns the reply of Grove or JetStream to a request, or throws the error in it.
  * @template Reply
- * @param {Source} source
+ * @param {Link} link
  * @param {string} subject
  * @param {object} [request]
+ * @param {number} [valid] the code of an error that is a valid answer
  * @returns {Promise<Reply>}
  */
-async function ask({ connection, signal }, subject, request) {
+async function ask({ connection, signal }, subject, request, valid = noMessage) {
   signal?.throwIfAborted();
-  const { data } = await connection.request(subject, request ? JSON.stringify(request) : "", { timeout });
+  const slow = setTimeout(leaveIfHung, timeout - 1000, connection);
+  const { data } = await connection.request(subject, request ? JSON.stringify(request) : "", { timeout }).finally(() => clearTimeout(slow));
   // A zxid has 64 bits, and a number would round it. Inside a JSON string the quotes are escaped, so data never matches.
   const reply = JSON.parse(new TextDecoder().decode(data).replace(/"zxid":\s*(\d+)/, '"zxid":"$1"'));
   const { error } = reply;
-  if (error && error.err_code !== noMessage) throw new (finalCodes.includes(error.code) ? Refused : Error)(error.text ?? error.description);
+  if (error && error.err_code !== valid) throw new (finalCodes.includes(error.code) ? Refused : Error)(error.text ?? error.description);
   return reply;
 }
 
@@ -291,21 +319,29 @@ function placeOf(headers) {
  * @param {Connection} connection
  * @param {string} consumer STREAM.NAME
  */
-async function* pull(connection, consumer) {
-  const request = JSON.stringify({ batch: batchSize, expires: 1e9 });
+async function* pull(connection, consumer, batch = batchSize) {
+  const request = JSON.stringify({ batch, expires: 1e9 });
   // The messages keep their subjects, so they need a subscription of their own: noMux.
-  const options = /** @type {const} */ ({ strategy: "count", maxMessages: batchSize, maxWait: timeout, noMux: true });
-  for await (const { reply, headers, data } of await connection.requestMany(`$JS.API.CONSUMER.MSG.NEXT.${consumer}`, request, options)) {
-    if (!reply) return; // a status, which ends the batch
-    // $JS.ACK.[DOMAIN.ACCOUNT.]STREAM.CONSUMER.DELIVERIES.STREAM_SEQUENCE.CONSUMER_SEQUENCE.TIME.PENDING
-    const tokens = reply.split(".");
-    const at = tokens.length === 9 ? 5 : 7;
-    yield {
-      streamSequence: Number(tokens[at]),
-      consumerSequence: Number(tokens[at + 1]),
-      headers: Object.fromEntries(headers?.keys().map((key) => [key, headers.get(key)]) ?? []),
-      body: Buffer.from(data),
-    };
+  const options = /** @type {const} */ ({ strategy: "count", maxMessages: batch, maxWait: timeout, noMux: true });
+  const slow = setTimeout(leaveIfHung, timeout - 1000, connection);
+  try {
+    for await (const { reply, headers, data } of await connection.requestMany(`$JS.API.CONSUMER.MSG.NEXT.${consumer}`, request, options)) {
+      if (!reply) return; // a status, which ends the batch
+      slow.refresh();
+      // $JS.ACK.[DOMAIN.ACCOUNT.]STREAM.CONSUMER.DELIVERIES.STREAM_SEQUENCE.CONSUMER_SEQUENCE.TIME.PENDING
+      const tokens = reply.split(".");
+      const at = tokens.length === 9 ? 5 : 7;
+      yield {
+        reply,
+        identity: `${tokens[at]}.${tokens[at + 2]}`, // the sequence number alone can recur after a restore
+        streamSequence: Number(tokens[at]),
+        consumerSequence: Number(tokens[at + 1]),
+        headers: Object.fromEntries(headers?.keys().map((key) => [key, headers.get(key)]) ?? []),
+        body: Buffer.from(data),
+      };
+    }
+  } finally {
+    clearTimeout(slow);
   }
 }
 
@@ -318,18 +354,184 @@ async function* pull(connection, consumer) {
  * @returns {Change[]}
  */
 function changesIn(root, after, headers, data) {
-  const { "Grove-Kind": kind, "Grove-Zxid": zxid = "0", "Content-Type": contentType = "" } = headers;
+  const { "Grove-Kind": kind, "Grove-Zxid": zxid = "0" } = headers;
   const path = unquote(headers["Grove-Path"] ?? ""); // unlike decodeURIComponent, this accepts a truncated escape
-  const inside = `${path}/`.startsWith(root.replace(/\/*$/, "/"));
   if ("Grove-Gap-Consumers" in headers) return []; // the copy notices by itself when it falls behind
   if (kind === "gap") throw new Error("a gap: changes are missing, or the login has other rights");
-  if (BigInt(zxid) <= BigInt(after) || kind === "progress" || (path && !inside)) return [];
+  if (BigInt(zxid) <= BigInt(after) || kind === "progress" || (path && !inside(path, root))) return [];
   // Another kind is a skipped change, or an ACL that may hide or reveal data.
   if (kind !== "created" && kind !== "changed" && kind !== "deleted") throw new Error(`a message of the kind ${kind}`);
   if ("Grove-Truncated" in headers || "Grove-Path-Truncated" in headers) throw new Error("a message is truncated");
-  const envelope = `{"zxid":${zxid},`;
-  if (contentType.startsWith("application/cloudevents") || data.toString("latin1", 0, envelope.length) === envelope) {
-    throw new Error("a message has more than the data: set nats.body to raw");
-  }
+  if (hasEnvelope(headers, data)) throw new Error("a message has more than the data: set nats.body to raw");
   return [{ kind, path, data }];
+}
+
+/** @type {(path: string, root: string) => boolean} */
+const inside = (path, root) => `${path}/`.startsWith(root.replace(/\/*$/, "/"));
+
+/** @type {(headers: Record<string, string>, body: Buffer) => boolean} */
+function hasEnvelope({ "Grove-Zxid": zxid, "Content-Type": contentType = "" }, body) {
+  const envelope = `{"zxid":${zxid},`;
+  return contentType.startsWith("application/cloudevents") || body.toString("latin1", 0, envelope.length) === envelope;
+}
+
+/** @type {(connection: Connection, name: string, paths: string | string[], options: SubscribeOptions) => AsyncIterable<unknown>} */
+export const subscribe = (connection, name, paths, options) => new Subscription(connection, name, [paths].flat(), options);
+
+/** The arguments of subscribe. Each loop gets its own generator. */
+class Subscription {
+  /**
+   * @param {Connection} connection
+   * @param {string} name
+   * @param {string[]} paths
+   * @param {Partial<SubscribeOptions>} options
+   */
+  constructor(connection, name, paths, { onGap, pool, batch = 0, stream = "GROVE", subject = "grove", signal, warn = console.warn } = {}) {
+    const roots = [...new Set(paths)];
+    if (typeof onGap !== "function") throw new TypeError("onGap must be a function that reads your nodes again");
+    if (!/^[^\s.*>/\\]{1,255}$/.test(name)) {
+      throw new RangeError(`the name "${name}" must have 1 to 255 characters, and no space or any of . * > / \\`);
+    }
+    if (roots.length === 0 || !roots.every((root) => /^(\/|(\/[^/]+)+)$/.test(root))) {
+      throw new RangeError(`the paths [${roots}] must be absolute paths of nodes, such as /shop`);
+    }
+    if (!Number.isInteger(batch) || batch < 0 || batch > maxBatch) throw new RangeError(`batch must be at most ${maxBatch}, and not negative`);
+    const filters = ["gap", "skipped", roots.includes("/") ? "*.>" : "*.%long.*"];
+    for (const root of roots) {
+      if (root === "/" || roots.some((other) => other !== root && inside(root, other))) continue; // NATS refuses filters that overlap
+      const tokens = root.replace(/[^\w/=:@+~!,-]/gu, (c) => Buffer.from(c).toString("hex").toUpperCase().replace(/../g, "%$&"));
+      filters.push(`*${tokens.replaceAll("/", ".")}`, `*${tokens.replaceAll("/", ".")}.>`);
+    }
+    this.link = { connection, signal };
+    this.options = { name, roots, onGap, pool, batch, stream, warn };
+    this.config = {
+      durable_name: name,
+      filter_subjects: filters.map((filter) => `${subject}.${filter}`).sort(),
+      ack_policy: "explicit",
+      ack_wait: 5e9, // nanoseconds
+      max_deliver: -1,
+      max_ack_pending: pool ? 10 * maxBatch : batch || 1,
+    };
+  }
+
+  async *[Symbol.asyncIterator]() {
+    const { name, onGap, warn } = this.options;
+    let handled = new Set(); // the last messages, which come again if an acknowledgement is lost
+    for (let reported = "", due = 0; ; ) {
+      const began = performance.now();
+      let [gap, pending, messages] = ["", 0, /** @type {Pulled[]} */ ([])];
+      try {
+        this.link.signal?.throwIfAborted();
+        if (began >= due) [{ gap, pending }, due] = [await this.declare(reported), began + checkTime];
+        if (!gap) messages = await this.fetch(pending);
+      } catch (error) {
+        await throwIfFinal(this.link, error);
+        warn(`the subscription ${name} is trying again: ${error}`);
+        await sleep(500 + 1000 * Math.random());
+        due = 0;
+        continue;
+      }
+      if (gap) {
+        await onGap();
+        [reported, due] = [gap, 0];
+      } else if (messages.length > 0) {
+        yield* this.deliver(messages, handled);
+        handled = new Set(messages.map(({ identity }) => identity));
+      } else if (performance.now() < began + pollTime) {
+        due = 0; // the consumer may be gone
+        await sleep(pollTime);
+      }
+    }
+  }
+
+  /**
+   * @typedef {{ ack_policy: string, deliver_subject?: string, filter_subjects?: string[], metadata?: Record<string, string> }} Config
+   * @param {string} verb
+   * @param {object} [request]
+   * @returns {Promise<{ config?: Config, num_ack_pending?: number }>}
+   */
+  ask(verb, request) {
+    return ask(this.link, `$JS.API.CONSUMER.${verb}.${this.options.stream}.${this.options.name}`, request, noConsumer);
+  }
+
+  /** Creates or updates the consumer. It returns the ID of a gap that onGap has not seen, and the unacknowledged count. */
+  async declare(reported = "") {
+    const { config: old, num_ack_pending: pending = 0 } = await this.ask("INFO");
+    if (old && (old.ack_policy !== "explicit" || old.deliver_subject)) {
+      throw new Refused(`${this.options.name} is not a pull consumer with the ack policy explicit: remove it, or use another name`);
+    }
+    const marked = old?.metadata?.[gapKey] ?? "";
+    let gap = marked === reported ? "" : marked;
+    if (!isDeepStrictEqual(old?.filter_subjects, this.config.filter_subjects)) gap = randomUUID(); // a new or lost consumer, or other paths
+    if (gap !== marked || !isDeepStrictEqual({ ...old, ...this.config }, old)) {
+      const config = { ...old, ...this.config, filter_subject: "", metadata: { ...old?.metadata, [gapKey]: gap } };
+      await this.ask("CREATE", { stream_name: this.options.stream, config, action: old ? "update" : "create" });
+    }
+    return { gap, pending };
+  }
+
+  /** Returns the messages that arrive within a second. Outside a pool, no earlier message is unacknowledged. */
+  async fetch(pending = 0) {
+    const { name, pool, batch, stream } = this.options;
+    const count = Math.max(batch, 1, pool ? 0 : pending);
+    const messages = [];
+    for await (const message of pull(this.link.connection, `${stream}.${name}`, count)) messages.push(message);
+    if (messages.length > 0 && count > 1 && !pool && (await this.ask("INFO")).num_ack_pending !== messages.length) {
+      this.answer(messages, "-NAK");
+      throw new Error("earlier changes are not acknowledged yet");
+    }
+    return messages.sort((a, b) => a.streamSequence - b.streamSequence);
+  }
+
+  /**
+   * Yields the changes in the messages and reports their gaps. Meanwhile it keeps NATS from delivering them again.
+   * @param {Pulled[]} messages
+   * @param {Set<string>} handled
+   */
+  async *deliver(messages, handled) {
+    const { onGap, batch } = this.options;
+    const items = messages.map((message) => (handled.has(message.identity) ? undefined : this.read(message)));
+    const working = setInterval(() => {
+      this.answer(messages, "+WPI");
+      leaveIfHung(this.link.connection);
+    }, 1000).unref();
+    try {
+      for (let from = 0, to = 1; from < items.length; from = to++) {
+        const isGap = items[from] === "gap";
+        while (to < items.length && to - from < batch && (items[to] === "gap") === isGap) to++;
+        const changes = items.slice(from, to).filter(Boolean);
+        if (isGap) await onGap();
+        else if (changes.length > 0) yield batch ? changes : changes[0];
+        this.answer(messages.slice(from, to), "+ACK");
+      }
+    } finally {
+      clearInterval(working);
+    }
+  }
+
+  /**
+   * Returns the change in a message, "gap", or nothing if the message does not concern the subscription.
+   * @param {Pulled} message
+   * @returns {StreamChange | "gap" | undefined}
+   */
+  read({ headers, body }) {
+    const { name, roots } = this.options;
+    const { "Grove-Kind": kind, "Grove-Gap-Consumers": consumers = name, "Nats-Msg-Id": id = "" } = headers;
+    const path = unquote(headers["Grove-Path"] ?? "");
+    if (kind === "gap") return consumers.split(" ").includes(name) ? "gap" : undefined;
+    if ("Grove-Snapshot" in headers) return; // it follows a gap
+    if (kind === "skipped" || "Grove-Path-Truncated" in headers) return "gap";
+    if (kind !== "created" && kind !== "changed" && kind !== "deleted" && kind !== "acl") return;
+    if (!roots.some((root) => inside(path, root))) return;
+    if (hasEnvelope(headers, body)) throw new Refused("a message has more than the data: set nats.body to raw");
+    if ("Grove-Truncated" in headers) return "gap";
+    return { kind, path, data: body, zxid: placeOf(headers).zxid, id, withheld: "Grove-Withheld" in headers };
+  }
+
+  /** @type {(messages: Pulled[], word: string) => void} */
+  answer(messages, word) {
+    try {
+      for (const { reply } of messages) this.link.connection.publish(reply, word);
+    } catch {} // the connection is closed, which the next request reports
+  }
 }

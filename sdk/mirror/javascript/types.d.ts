@@ -35,6 +35,9 @@ export interface Connection {
     body: string,
     options: { strategy: "count"; maxMessages: number; maxWait: number; noMux: boolean },
   ): Promise<AsyncIterable<Message>>;
+  publish(subject: string, body: string): void;
+  flush(): Promise<void>;
+  reconnect(): Promise<void>;
   isClosed(): boolean;
   closed(): Promise<unknown>;
 }
@@ -57,3 +60,40 @@ export class Refused extends Error {}
  * Any other connection reads the shared stream. A revoked login throws {@link Refused}, and a closed connection another error.
  */
 export function mirror(connection: Connection, root: string, options?: Options): AsyncGenerator<Update, void, undefined>;
+
+/** A change that a subscription delivers. */
+export interface StreamChange {
+  kind: "created" | "changed" | "deleted" | "acl";
+  path: string;
+  data: Uint8Array;
+  zxid: bigint;
+  /** Stays the same if the change is delivered again. */
+  id: string;
+  /** The shared stream omits the data of a private node. */
+  withheld: boolean;
+}
+
+export interface SubscribeOptions extends Pick<Options, "signal" | "warn"> {
+  /** Runs at the first start and whenever changes may be missing: read your nodes again there. It may be async. */
+  onGap: () => unknown;
+  /** All subscriptions of this name share the changes, in any order. */
+  pool?: boolean;
+  /** The loop gets arrays of up to so many changes, at most 1,000. */
+  batch?: number;
+  /** The server's key `nats.stream`. The default is `GROVE`. */
+  stream?: string;
+  /** The server's key `nats.subject`. The default is `grove`. */
+  subject?: string;
+}
+
+/**
+ * Yields each change at and below the paths, in order and at least once. Grove stores the offset under `name`.
+ * A change is acknowledged when the loop asks for the next change. So a change comes again if the body throws or breaks.
+ * A revoked login throws {@link Refused}, and a closed connection another error.
+ */
+export function subscribe<O extends SubscribeOptions>(
+  connection: Connection,
+  name: string,
+  paths: string | string[],
+  options: O,
+): AsyncIterable<O extends { batch: number } ? StreamChange[] : StreamChange>;

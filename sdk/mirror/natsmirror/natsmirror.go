@@ -1,5 +1,5 @@
-// Package natsmirror is the source of package mirror for subscribers of NATS. It is a package of its own, so that only
-// they depend on nats.go.
+// Package natsmirror subscribes to Grove's changes through NATS, and is the source of package mirror for NATS. It is a
+// package of its own, so that only its users depend on nats.go.
 package natsmirror
 
 import (
@@ -29,7 +29,10 @@ const (
 	batchTime = time.Second     // for which they are collected
 )
 
-var errLost = errors.New("a message was lost on the way")
+var (
+	errLost     = errors.New("a message was lost on the way")
+	errEnvelope = errors.New("a message has more than the data: set nats.body to raw")
+)
 
 // Source returns a source that asks Grove's service for a snapshot, and then reads the changes. service is the server's key
 // nats.service; "" stands for its default. The server must publish all kinds of changes.
@@ -116,6 +119,9 @@ func ask[Reply interface{ err() error }](ctx context.Context, conn *nats.Conn, s
 		return reply, err
 	}
 	msg, err := within(ctx, func(ctx context.Context) (*nats.Msg, error) { return conn.RequestWithContext(ctx, subject, body) })
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		leaveIfHung(conn)
+	}
 	if err != nil {
 		return reply, explain(conn, err)
 	}
@@ -326,12 +332,16 @@ func (s *subtree) hold(header nats.Header, body []byte) error {
 		return fmt.Errorf("a message of the kind %s", kind)
 	case header.Get("Grove-Truncated") != "" || header.Get("Grove-Path-Truncated") != "":
 		return errors.New("a message is truncated")
-	case strings.HasPrefix(header.Get("Content-Type"), "application/cloudevents"), bytes.HasPrefix(body, fmt.Appendf(nil, `{"zxid":%d,`, zxid)):
-		return errors.New("a message has more than the data: set nats.body to raw")
+	case hasEnvelope(header, body, zxid):
+		return errEnvelope
 	default:
 		private := header.Get("Grove-Withheld") != ""
 		s.held = append(s.held, sdk.Change{Kind: kinds[kind], Path: path, Data: body, Version: int32(version), Private: private})
 		s.zxids = append(s.zxids, zxid)
 		return nil
 	}
+}
+
+func hasEnvelope(header nats.Header, body []byte, zxid int64) bool {
+	return strings.HasPrefix(header.Get("Content-Type"), "application/cloudevents") || bytes.HasPrefix(body, fmt.Appendf(nil, `{"zxid":%d,`, zxid))
 }

@@ -1,4 +1,7 @@
-"""Keeps a copy of a subtree of Grove through NATS. Install it with pip, or copy it; it needs nats-py and Python 3.11.
+"""Subscribes to Grove's changes through NATS, or keeps a copy of a subtree. It needs nats-py and Python 3.11.
+
+async for change in grove_nats.subscribe(connection, "printer", "/app", on_gap=reread):
+    print(change.kind, change.path)
 
 async for update in grove_nats.mirror(connection, "/app"):
     print(update.nodes)
@@ -7,15 +10,19 @@ async for update in grove_nats.mirror(connection, "/app"):
 import asyncio
 import base64
 import contextlib
+import dataclasses
+import inspect
+import itertools
 import json
 import logging
 import math
 import random
-import ssl
+import re
 import time
-from collections.abc import AsyncGenerator, Awaitable, Mapping
+import uuid
+from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Callable, Iterable, Mapping
 from typing import Any, NamedTuple
-from urllib.parse import unquote
+from urllib.parse import quote, unquote
 
 import nats  # type: ignore[import-not-found,import-untyped,unused-ignore]
 from nats.js import api  # type: ignore[import-not-found,import-untyped,unused-ignore]
@@ -25,6 +32,11 @@ POLL_TIME = 0.5  # the least seconds from a request that has brought nothing to 
 RESUME_TIME = 15  # seconds for which a copy repeats a failed request before it starts again
 FINAL = (-6, -8, -102, -115, -124)  # the codes that another attempt would get again
 NO_MESSAGE = 10037  # JetStream's code if no message matches, which is a valid answer
+NO_CONSUMER = 10014  # JetStream's code for a missing consumer
+CHECK_TIME = 5  # seconds between two checks of a subscription's consumer
+MAX_BATCH = 1000
+GAP_KEY = "grove-nats.gap"  # in a consumer's metadata until on_gap has succeeded, so that the gap outlasts a crash
+_pings: dict[Any, asyncio.Task[None]] = {}  # the running _leave_if_hung of each connection
 
 
 class Change(NamedTuple):
@@ -33,6 +45,17 @@ class Change(NamedTuple):
     kind: str  # created, changed or deleted
     path: str
     data: bytes
+
+
+class StreamChange(NamedTuple):
+    """A change that a subscription delivers."""
+
+    kind: str  # created, changed, deleted or acl
+    path: str
+    data: bytes
+    zxid: int
+    id: str  # stays the same if the change is delivered again
+    withheld: bool  # the shared stream omits the data of a private node
 
 
 class _Fields(NamedTuple):
@@ -59,7 +82,7 @@ class Refused(Exception):
 
 
 class _Outdated(Exception):
-    """The copy needs a new snapshot."""
+    """The copy needs a new snapshot, or the subscription another attempt."""
 
 
 class _Copy:
@@ -118,11 +141,16 @@ async def mirror(connection: Any, root: str, service: str = "grove-service") -> 
                 async for update in updates:
                     yield update
         except (_Outdated, TimeoutError, nats.errors.Error) as error:
-            _check_login(connection)
-            if connection.is_closed:
-                raise
-            logging.getLogger(__name__).warning("the copy of %s is starting again: %r", root, error)
-        await asyncio.sleep(random.uniform(0.5, 1.5))  # copies that have failed together take turns
+            await _recover(connection, f"the copy of {root} is starting again", error)
+
+
+async def _recover(connection: Any, what: str, error: Exception) -> None:
+    """Log an error and pause, or raise it if no further attempt can succeed."""
+    _check_login(connection)
+    if connection.is_closed:
+        raise error
+    logging.getLogger(__name__).warning("%s: %r", what, error)
+    await asyncio.sleep(random.uniform(0.5, 1.5))  # programs that have failed together take turns
 
 
 def _check_login(connection: Any) -> None:
@@ -131,37 +159,58 @@ def _check_login(connection: Any) -> None:
         raise Refused(f"the login is wrong or revoked: {connection.last_error}")
 
 
-def _shorten_tls_end(connection: Any) -> None:
-    """Let the current socket end TLS at once. asyncio would wait 30 seconds for a member that hangs."""
-    writer = getattr(getattr(connection, "_transport", None), "_io_writer", None)  # nats-py has no public way to it
-    if not writer or writer.is_closing() or not (tls := writer.get_extra_info("ssl_object")):
+def _abort_at_close(connection: Any) -> None:
+    """Let nats-py abort the socket that it closes. asyncio would wait for a member that hangs to read and to end TLS."""
+    transport: Any = getattr(connection, "_transport", None)  # nats-py has no public way to it
+    if not (writer := getattr(transport, "_bare_io_writer", None)):
         return
 
-    def unwrap() -> None:
-        with contextlib.suppress(ssl.SSLWantReadError):
-            type(tls).unwrap(tls)
+    def close() -> None:
+        type(transport).close(transport)
+        asyncio.get_running_loop().call_later(0 if connection.is_reconnecting else TIMEOUT, writer.transport.abort)
 
-    tls.unwrap = unwrap
+    transport.close = close
 
 
-async def _cancellable(call: Awaitable[Any]) -> Any:
-    """Await a call of nats-py. In Python 3.11, the call loses a cancellation that arrives together with its reply."""
+async def _leave_if_hung(connection: Any) -> None:
+    """Make the connection move to another member unless its member answers a ping."""
+    writer = getattr(connection._transport, "_bare_io_writer", None)
+    if not writer or not connection.is_connected:
+        return
+    pong = asyncio.create_task(connection.flush(3600))
+    pong.add_done_callback(lambda _: pong.cancelled() or pong.exception())  # a lost connection needs no report
+    for _ in range(10):  # in steps, so that a blocked event loop does not count against the member
+        await asyncio.wait([pong], timeout=TIMEOUT / 10)
+    if pong.cancel():
+        writer.transport.abort()
+
+
+def _ping(connection: Any) -> None:
+    """Start _leave_if_hung, unless it is running."""
+    if connection not in _pings:
+        _pings[connection] = asyncio.create_task(_leave_if_hung(connection))
+        _pings[connection].add_done_callback(lambda _: _pings.pop(connection))
+
+
+async def _watched(connection: Any, call: Awaitable[Any]) -> Any:
+    """Await a call of nats-py, and ping the member if the call is slow."""
     task = asyncio.current_task()
     assert task
-    before = task.cancelling()
+    _abort_at_close(connection)
+    before, slow = task.cancelling(), asyncio.get_running_loop().call_later(TIMEOUT - 1, _ping, connection)
     try:
         return await call
     finally:
-        if task.cancelling() > before:
+        slow.cancel()
+        if task.cancelling() > before:  # in Python 3.11, the call loses a cancellation that arrives with its reply
             raise asyncio.CancelledError
 
 
-async def _ask(connection: Any, subject: str, request: dict[str, Any]) -> dict[str, Any]:
-    """Return the reply to a request, or raise the error in it."""
-    _shorten_tls_end(connection)
-    message = await _cancellable(connection.request(subject, json.dumps(request).encode(), timeout=TIMEOUT))
+async def _ask(connection: Any, subject: str, request: dict[str, Any], valid: int = NO_MESSAGE) -> dict[str, Any]:
+    """Return the reply to a request, or raise the error in it unless that has the code valid."""
+    message = await _watched(connection, connection.request(subject, json.dumps(request).encode(), timeout=TIMEOUT))
     reply: dict[str, Any] = json.loads(message.data)
-    if (error := reply.get("error")) and error.get("err_code") != NO_MESSAGE:
+    if (error := reply.get("error")) and error.get("err_code") != valid:
         raise (Refused if error["code"] in FINAL else _Outdated)(error.get("text") or error.get("description"))
     return reply
 
@@ -227,15 +276,14 @@ async def _follow_stream(connection: Any, copy: _Copy) -> AsyncGenerator[Update,
         ack_policy=api.AckPolicy.NONE,
         inactive_threshold=30,
     )
-    created = await _cancellable(adding)
-    consumer, received = await _cancellable(js.pull_subscribe_bind(created.name, stream)), 0
+    created = await _watched(connection, adding)
+    consumer, received = await _watched(connection, js.pull_subscribe_bind(created.name, stream)), 0
     try:
         while True:
             began = time.monotonic()
-            _shorten_tls_end(connection)
-            before = await _cancellable(consumer.consumer_info())  # fails if the consumer's server has died
+            before = await _watched(connection, consumer.consumer_info())  # fails if the consumer's server has died
             try:
-                batch = await _cancellable(consumer.fetch(500, timeout=1))
+                batch = await _watched(connection, consumer.fetch(500, timeout=1))
             except TimeoutError:
                 batch = []
             first = following
@@ -252,7 +300,7 @@ async def _follow_stream(connection: Any, copy: _Copy) -> AsyncGenerator[Update,
                 copy.open = 0
             if received < before.delivered.consumer_seq:
                 raise _Outdated("a message was lost on the way")
-            if (await _cancellable(js.stream_info(stream))).state.first_seq > first:
+            if (await _watched(connection, js.stream_info(stream))).state.first_seq > first:
                 raise _Outdated("the stream has dropped messages that were not read")
             current = received - copy.incomplete() >= before.delivered.consumer_seq + before.num_pending
             if update := copy.release(began, current):
@@ -290,17 +338,196 @@ def _change(root: str, after: int, headers: dict[str, str], body: bytes) -> Chan
     """Return the change in a message, if it concerns the copy."""
     kind, path = headers.get("Grove-Kind", ""), unquote(headers.get("Grove-Path", ""))
     zxid = int(headers.get("Grove-Zxid", 0))
-    inside = f"{path}/".startswith(root.rstrip("/") + "/")
     if "Grove-Gap-Consumers" in headers:  # the copy notices by itself when it falls behind
         return None
     if kind == "gap":
         raise _Outdated("a gap: changes are missing, or the login has other rights")
-    if zxid <= after or kind == "progress" or (path and not inside):
+    if zxid <= after or kind == "progress" or (path and not _inside(path, root)):
         return None
     if kind not in ("created", "changed", "deleted"):  # a skipped change, or an ACL that may hide or reveal data
         raise _Outdated(f"a message of the kind {kind}")
     if "Grove-Truncated" in headers or "Grove-Path-Truncated" in headers:
         raise _Outdated("a message is truncated")
-    if headers.get("Content-Type", "").startswith("application/cloudevents") or body.startswith(b'{"zxid":%d,' % zxid):
+    if _has_envelope(headers, body, zxid):
         raise _Outdated("a message has more than the data: set nats.body to raw")
     return Change(kind, path, body)
+
+
+def _inside(path: str, root: str) -> bool:
+    return f"{path}/".startswith(root.rstrip("/") + "/")
+
+
+def _has_envelope(headers: Mapping[str, str], body: bytes, zxid: int) -> bool:
+    return headers.get("Content-Type", "").startswith("application/cloudevents") or body.startswith(b'{"zxid":%d,' % zxid)
+
+
+def subscribe(
+    connection: Any,
+    name: str,
+    paths: str | Iterable[str],
+    *,
+    on_gap: Callable[[], object],
+    pool: bool = False,
+    batch: int = 0,
+    stream: str = "GROVE",
+    subject: str = "grove",
+) -> AsyncIterable[Any]:
+    """Yield each StreamChange at and below the paths, in order and at least once. Grove stores the offset under name.
+
+    A change is acknowledged when the loop asks for the next change. So a change comes again if the body raises or breaks.
+    on_gap runs at the first start and whenever changes may be missing: read your nodes again there. It may be async.
+
+    With pool, all subscriptions of this name share the changes, in any order. With batch, the loop gets lists of up to so
+    many changes. stream and subject are the server's keys nats.stream and nats.subject. A revoked login raises Refused.
+    """
+    roots = sorted({paths} if isinstance(paths, str) else set(paths))
+    if not callable(on_gap):
+        raise TypeError("on_gap must be a function that reads your nodes again")
+    if not re.fullmatch(r"[^\s.*>/\\]{1,255}", name):
+        raise ValueError(f"the name {name!r} must have 1 to 255 characters, and no space or any of . * > / \\")
+    if not roots or not all(re.fullmatch(r"/|(/[^/]+)+", root) for root in roots):
+        raise ValueError(f"the paths {roots} must be absolute paths of nodes, such as /shop")
+    if not 0 <= batch <= MAX_BATCH:
+        raise ValueError(f"batch must be at most {MAX_BATCH}, and not negative")
+    filters = ["gap", "skipped", "*.>" if "/" in roots else "*.%long.*"]
+    for root in roots:
+        if root != "/" and sum(_inside(root, other) for other in roots) == 1:  # NATS refuses filters that overlap
+            tokens = quote(root, safe="/=:@+!,").replace(".", "%2E").replace("/", ".")
+            filters += [f"*{tokens}", f"*{tokens}.>"]
+    config = {
+        "durable_name": name,
+        "filter_subjects": sorted(f"{subject}.{pattern}" for pattern in filters),
+        "ack_policy": "explicit",
+        "ack_wait": 5 * 10**9,  # nanoseconds
+        "max_deliver": -1,
+        "max_ack_pending": 10 * MAX_BATCH if pool else batch or 1,
+    }
+    return _Subscription(connection, name, roots, on_gap, pool, batch, stream, config)
+
+
+@dataclasses.dataclass
+class _Subscription:
+    """The arguments of subscribe. Each loop gets its own generator, so it never acknowledges a change of a failed loop."""
+
+    connection: Any
+    name: str
+    roots: list[str]
+    on_gap: Callable[[], object]
+    pool: bool
+    batch: int
+    stream: str
+    config: dict[str, Any]
+
+    async def __aiter__(self) -> AsyncGenerator[Any, None]:
+        handled: set[tuple[int, str]] = set()  # the last messages, which come again if an acknowledgement is lost
+        reported, due = "", 0.0
+        while True:
+            try:
+                began, gap, pending = time.monotonic(), "", 0
+                if began >= due:
+                    gap, pending = await self.declare(reported)
+                    due = began + CHECK_TIME
+                messages = [] if gap else await self.fetch(pending)
+            except (_Outdated, TimeoutError, nats.errors.Error) as error:
+                await _recover(self.connection, f"the subscription {self.name} is trying again", error)
+                due = 0
+                continue
+            if gap:
+                await self.report_gap()
+                reported, due = gap, 0
+            elif not messages:
+                if (rest := began + POLL_TIME - time.monotonic()) > 0:  # the consumer may be gone
+                    due = 0
+                    await asyncio.sleep(rest)
+            else:
+                working = asyncio.create_task(self.report_progress(messages))
+                try:
+                    items = [(m, None if _identity(m) in handled else self.read(m)) for m in messages]
+                    for is_gap, run in itertools.groupby(items, lambda item: item[1] == "gap"):
+                        while part := list(itertools.islice(run, self.batch or 1)):
+                            if is_gap:
+                                await self.report_gap()
+                            elif changes := [change for _, change in part if change]:
+                                yield changes if self.batch else changes[0]
+                            await self.answer([message for message, _ in part], b"+ACK")
+                finally:
+                    working.cancel()
+                handled = set(map(_identity, messages))
+
+    async def ask(self, verb: str, request: dict[str, Any]) -> dict[str, Any]:
+        return await _ask(self.connection, f"$JS.API.CONSUMER.{verb}.{self.stream}.{self.name}", request, NO_CONSUMER)
+
+    async def declare(self, reported: str) -> tuple[str, int]:
+        """Create or update the consumer. Return the ID of a gap that on_gap has not seen, and the unacknowledged count."""
+        info = await self.ask("INFO", {})
+        old = info.get("config", {})
+        if old and (old["ack_policy"] != "explicit" or old.get("deliver_subject")):
+            raise Refused(f"{self.name} is not a pull consumer with the ack policy explicit: remove it, or use another name")
+        gap = marked = old.get("metadata", {}).get(GAP_KEY, "")
+        if old.get("filter_subjects") != self.config["filter_subjects"]:  # a new or lost consumer, or other paths
+            gap = uuid.uuid4().hex
+        elif gap == reported:
+            gap = ""
+        if gap != marked or old | self.config != old:
+            config = old | self.config | {"filter_subject": "", "metadata": old.get("metadata", {}) | {GAP_KEY: gap}}
+            await self.ask("CREATE", {"stream_name": self.stream, "config": config, "action": "update" if old else "create"})
+        return gap, info.get("num_ack_pending", 0)
+
+    async def fetch(self, pending: int) -> list[Any]:
+        """Return the messages that arrive within a second. Outside a pool, no earlier message is unacknowledged."""
+        connection, count, messages = self.connection, max(self.batch, 1, 0 if self.pool else pending), []
+        inbox = await _watched(connection, connection.subscribe(connection.new_inbox()))
+        try:
+            subject, request = f"$JS.API.CONSUMER.MSG.NEXT.{self.stream}.{self.name}", {"batch": count, "expires": 10**9}
+            await _watched(connection, connection.publish(subject, json.dumps(request).encode(), inbox.subject))
+            for _ in range(count):
+                if not (message := await _watched(connection, inbox.next_msg(TIMEOUT))).reply:  # a status ends the batch
+                    break
+                messages.append(message)
+        finally:
+            with contextlib.suppress(nats.errors.Error):
+                await _watched(connection, inbox.unsubscribe())
+        if messages and count > 1 and not self.pool and (await self.ask("INFO", {})).get("num_ack_pending") != len(messages):
+            await self.answer(messages, b"-NAK")
+            raise _Outdated("earlier changes are not acknowledged yet")
+        return sorted(messages, key=_identity)
+
+    def read(self, message: Any) -> StreamChange | str | None:
+        """Return the change in a message, "gap", or None if the message does not concern the subscription."""
+        headers = message.headers or {}
+        kind, path, zxid = headers.get("Grove-Kind"), unquote(headers.get("Grove-Path", "")), _place(headers)[0]
+        if kind == "gap":
+            return "gap" if self.name in headers.get("Grove-Gap-Consumers", self.name).split() else None
+        if "Grove-Snapshot" in headers:  # it follows a gap
+            return None
+        if kind == "skipped" or "Grove-Path-Truncated" in headers:
+            return "gap"
+        if kind not in ("created", "changed", "deleted", "acl") or not any(_inside(path, root) for root in self.roots):
+            return None
+        if _has_envelope(headers, message.data, zxid):
+            raise Refused("a message has more than the data: set nats.body to raw")
+        change = StreamChange(kind, path, message.data, zxid, headers.get("Nats-Msg-Id", ""), "Grove-Withheld" in headers)
+        return "gap" if "Grove-Truncated" in headers else change
+
+    async def report_gap(self) -> None:
+        if inspect.isawaitable(result := self.on_gap()):
+            await result
+
+    async def answer(self, messages: list[Any], word: bytes) -> None:
+        with contextlib.suppress(nats.errors.Error):  # NATS then delivers the messages again
+            for message in messages:
+                await _watched(self.connection, self.connection.publish(message.reply, word))
+
+    async def report_progress(self, messages: list[Any]) -> None:
+        """Keep NATS from delivering messages again while the program works on them."""
+        while True:
+            await asyncio.sleep(1)
+            _ping(self.connection)
+            await self.answer(messages, b"+WPI")
+
+
+def _identity(message: Any) -> tuple[int, str]:
+    """Return the sequence number and the time of a message. The number alone can recur after a restore."""
+    tokens = message.reply.split(".")  # $JS.ACK.[DOMAIN.ACCOUNT.]STREAM.CONSUMER.DELIVERIES.SEQUENCE.COUNT.TIME.PENDING
+    at = 5 if len(tokens) == 9 else 7
+    return int(tokens[at]), tokens[at + 2]

@@ -78,7 +78,7 @@ func (a *audience) start() {
 	for library, words := range programs {
 		names := []string{"plain", "ordered", "durable"}
 		if library == "go" {
-			names = slices.AppendSeq(names[:2], maps.Keys(durables))
+			names = slices.AppendSeq(append(names[:2], "durable-library"), maps.Keys(durables))
 		}
 		a.expect(library, names)
 		command := exec.Command(words[0], append(slices.Clone(words[1:]), strings.Join(a.cluster.addresses(natsOf), ","), strconv.Itoa(a.ackWait))...)
@@ -133,6 +133,7 @@ func (a *audience) hear(name, what string) {
 	s := a.subscribers[name]
 	event, err := strconv.ParseInt(what, 10, 64)
 	switch {
+	case s != nil && what == "gap" && len(s.got) == 0: // every subscription begins with a gap
 	case s == nil || err != nil && what != "ready" && what != "lost":
 		a.cluster.t.Errorf("a program has printed %q", name+" "+what)
 	case what == "lost":

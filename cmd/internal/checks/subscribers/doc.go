@@ -1,10 +1,11 @@
 // Package subscribers tests real members of a cluster with programs that subscribe to their changes through NATS. It has
 // only tests.
 //
-// Each program runs a plain, an ordered and a durable subscriber, as the documentation of its library shows them, with the
-// manual's settings for short pauses. It gets the servers and the seconds of ack_wait as its arguments, and ends on SIGTERM.
-// It prints a line "NAME ready" when a subscriber has begun, "NAME 7" when it has got the creation of /events/7, and
-// "NAME lost" when it has lost its connection.
+// Each program runs a plain and an ordered subscriber of its NATS client, and a subscription of Grove's library. The program
+// for nats.go adds a durable consumer for each deliver policy. A program gets the servers and the seconds of ack_wait for
+// those consumers as its arguments, and ends on SIGTERM.
+// It prints a line "NAME ready" when a subscriber has begun, "NAME 7" when it has got the creation of /events/7, "NAME gap"
+// at a gap, and "NAME lost" when it has lost its connection.
 //
 // The program for nats.go is the test itself. The script .ci/subscribers adds those for nats.js and nats-py, and has the
 // long stories. With -rounds, the same programs also run against three nats-servers, and the test prints the pauses of both.

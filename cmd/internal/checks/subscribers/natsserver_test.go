@@ -88,7 +88,8 @@ func (p *publisher) write(event int64) error {
 	ctx, cancel := context.WithTimeout(p.cluster.t.Context(), publishTimeout)
 	defer cancel()
 	id := strconv.FormatInt(event, 10)
-	_, err := p.js.Publish(ctx, strings.TrimSuffix(events, "*")+id, nil, jetstream.WithMsgID(id), jetstream.WithRetryAttempts(0))
+	msg := &nats.Msg{Subject: strings.TrimSuffix(events, "*") + id, Header: nats.Header{"Grove-Kind": {"created"}, "Grove-Path": {"/events/" + id}}}
+	_, err := p.js.PublishMsg(ctx, msg, jetstream.WithMsgID(id), jetstream.WithRetryAttempts(0))
 	return err
 }
 

@@ -5,6 +5,7 @@ package subscribers
 import (
 	"context"
 	"fmt"
+	"log"
 	"os"
 	"os/signal"
 	"slices"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
 )
 
 const (
@@ -76,6 +79,21 @@ func subscribe(servers string, ackWait time.Duration) {
 			_, err = consumer.Consume(func(msg jetstream.Msg) { got(msg.Subject()) }, shortPulls...)
 		}
 		return err
+	})
+	go start("durable-library", func(conn *nats.Conn, _ jetstream.JetStream, got func(string)) error {
+		options := natsmirror.Options{OnGap: func() error { got("gap"); return nil }}
+		go func() {
+			err := natsmirror.Subscribe(ctx, conn, "go-durable-library", []string{"/events"}, options, func(c natsmirror.StreamChange) error {
+				if event, ok := strings.CutPrefix(c.Path, "/events/"); ok {
+					got(event)
+				}
+				return nil
+			})
+			if ctx.Err() == nil {
+				log.Fatal(err)
+			}
+		}()
+		return nil
 	})
 	for name, config := range durables {
 		config.Durable, config.FilterSubject, config.AckWait = "go-"+name, events, ackWait

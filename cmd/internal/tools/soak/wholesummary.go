@@ -24,7 +24,7 @@ var wholeChecks = []struct {
 	{teams.Privacy, "reads and events showed the value of another team, or a private one", true},
 	{teams.Watchers, "waits for a change ended in silence", true},
 	{teams.Streams, "writes reached a consumer after it had missed one without a gap", true},
-	{teams.Places, "writes reached a consumer that had acknowledged them or later ones", true},
+	{teams.Places, "writes reached a consumer after later writes", true},
 	{teams.Rules, "writes and values evaded the module, the defaults or a quota", true},
 	{teams.Sums, "updates of mirrors had another sum than the rule allows, or never came", true},
 	{teams.Logins, "ended passwords and tokens could still write", false},

@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
 )
 
 // fakeConn has one node, and gives each watch to a function.
@@ -83,18 +83,18 @@ func TestAWatcherNeedsTheChangeOrTheEndOfItsWatch(t *testing.T) {
 	}
 }
 
-// Write 3 of five has no answer. In a story, 2@7 is write 2 with zxid 7; with "?" its acknowledgement is lost.
+// Write 3 of five has no answer. In a story, 2@7 is write 2 with zxid 7.
 func TestAConsumerNeedsEachWriteOnceOrAGap(t *testing.T) {
 	for story, want := range map[string]Check{
 		"1@1 2@2 4@4 5@5":         "",
 		"1@1 2@2 4@4 3@5 5@6":     "",
-		"1@1 2@2? 2@2":            "",
+		"1@1 2@2 2@2":             "",
 		"1@1 gap 5@5":             "",
 		"1@1 2@2 4@4 account 2@2": "",
 		"2@2":                     Streams,
 		"1@1 4@4":                 Streams,
 		"gap 2@2 5@5":             Streams,
-		"1@1 2@2 2@2":             Places,
+		"1@1 2@2 1@1":             Places,
 		"1@1 2@2 gap 1@1":         Places,
 		"1@1 foreign":             Privacy,
 		"1@1 private":             Privacy,
@@ -104,7 +104,7 @@ func TestAConsumerNeedsEachWriteOnceOrAGap(t *testing.T) {
 			_ = w.write(t.Context(), &fakeConn{putErr: err})
 		}
 		c := &consumer{user: user{team: w.team}, of: w}
-		for step := range strings.FieldsSeq(story) {
+		for step := range strings.FieldsSeq("gap " + story) { // every subscription begins with a gap
 			tell(c, step)
 		}
 		for _, check := range []Check{Streams, Places, Privacy} {
@@ -121,17 +121,14 @@ func tell(c *consumer, step string) {
 	case "account":
 		c.enter(c.account + 1)
 	case "gap":
-		c.see(nats.Header{"Grove-Kind": {"gap"}}, nil)
+		_ = c.seeGap()
 	case "foreign":
-		c.see(nats.Header{"Grove-Kind": {"snapshot"}}, value{Team: "ben"}.encode())
+		c.see(natsmirror.StreamChange{Kind: sdk.Changed, Data: value{Team: "ben"}.encode()})
 	case "private":
-		c.see(nats.Header{"Grove-Kind": {"created"}, "Grove-Path": {PrivateNode}}, nil)
+		c.see(natsmirror.StreamChange{Kind: sdk.Created, Path: PrivateNode})
 	default:
 		var number, zxid int64
 		_, _ = fmt.Sscanf(step, "%d@%d", &number, &zxid)
-		at := c.see(nats.Header{"Grove-Kind": {"changed"}, "Grove-Zxid": {fmt.Sprint(zxid)}}, value{Team: "ann", Number: number}.encode())
-		if !strings.HasSuffix(step, "?") {
-			c.confirmed = at
-		}
+		c.see(natsmirror.StreamChange{Kind: sdk.Changed, Zxid: zxid, Data: value{Team: "ann", Number: number}.encode()})
 	}
 }

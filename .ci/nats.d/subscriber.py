@@ -1,0 +1,58 @@
+"""Runs a subscription of the Python library. subscriptions.py describes the arguments and the output."""
+
+import asyncio
+import contextlib
+import json
+import os
+import sys
+from typing import Any
+
+import grove_nats
+import nats  # type: ignore[import-not-found,import-untyped,unused-ignore]
+
+
+def say(*event: Any) -> None:
+    print(json.dumps(event), flush=True)
+
+
+async def main(login: str, urls: str, name: str, mode: str, fault: str, *paths: str) -> None:
+    async def moved() -> None:
+        say("moved")
+
+    async def report(error: Exception) -> None:
+        print(repr(error), file=sys.stderr)
+
+    async def flood() -> None:
+        lines = asyncio.StreamReader()
+        await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
+        await lines.readline()
+        for _ in range(16):
+            with contextlib.suppress(nats.errors.Error):
+                await connection.publish("flood", bytes(2**20))
+
+    def on_gap() -> None:
+        say("gap")
+        if fault == "gap":
+            os._exit(1)
+
+    user, _, password = login.partition(":")
+    options = {"dont_randomize": True, "max_reconnect_attempts": -1, "reconnected_cb": moved, "error_cb": report}
+    connection = await nats.connect(urls.split(","), user=user, password=password, **options)
+    flooding = asyncio.create_task(flood())
+    batch = 10 if mode == "batch" else 0
+    subscription = grove_nats.subscribe(connection, name, paths, on_gap=on_gap, pool=mode == "pool", batch=batch)
+    for _ in range(2):  # the second loop must not acknowledge the change at which the first loop has failed
+        with contextlib.suppress(ZeroDivisionError):
+            async for got in subscription:
+                say("call", len(got) if batch else 1)
+                for change in got if batch else [got]:
+                    say("change", change.kind, change.path, change.data.decode(), change.id, change.zxid)
+                    if change.data.decode() == fault:
+                        raise ZeroDivisionError
+                    if change.data == b"slow":
+                        await asyncio.sleep(8)
+                        say("finished")
+    flooding.cancel()
+
+
+asyncio.run(main(*sys.argv[1:]))

@@ -1,0 +1,156 @@
+package natsmirror
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	checkTime = 5 * time.Second // between two checks of a subscription's consumer
+	ackWait   = 5 * time.Second
+	gapKey    = "grove-nats.gap" // in a consumer's metadata until OnGap has succeeded, so that the gap outlasts a crash
+)
+
+var escaped = regexp.MustCompile(`[^\w/=:@+~!,-]`) // in a subject
+
+// consumerInfo is JetStream's reply to a request about a consumer.
+type consumerInfo struct {
+	Config  *jetstream.ConsumerConfig // nil if the consumer is missing
+	Pending int                       `json:"num_ack_pending"`
+	Error   *jetstream.APIError
+}
+
+func (c consumerInfo) err() error {
+	if c.Error == nil || c.Error.ErrorCode == jetstream.JSErrCodeConsumerNotFound {
+		return nil
+	}
+	return c.Error
+}
+
+func (s *subscription) ask(ctx context.Context, verb string, request map[string]any) (consumerInfo, error) {
+	return ask[consumerInfo](ctx, s.conn, "$JS.API.CONSUMER."+verb+"."+s.Stream+"."+s.name, request)
+}
+
+func (s *subscription) filters() []string {
+	filters := []string{s.Subject + ".gap", s.Subject + ".skipped", s.Subject + ".*.%long.*"}
+	for i, root := range s.roots {
+		if root == "/" {
+			filters[2] = s.Subject + ".*.>"
+		} else if !slices.ContainsFunc(s.roots[:i], func(other string) bool { return sdk.Below(root, other) }) { // NATS refuses an overlap
+			root = escaped.ReplaceAllStringFunc(root, func(c string) string { return strings.ReplaceAll(fmt.Sprintf(" % X", c), " ", "%") })
+			node := s.Subject + ".*" + strings.ReplaceAll(root, "/", ".")
+			filters = append(filters, node, node+".>")
+		}
+	}
+	return slices.Sorted(slices.Values(filters))
+}
+
+// declare creates or updates the consumer. It returns the ID of a gap that OnGap has not seen, and the unacknowledged count.
+func (s *subscription) declare(ctx context.Context) (gap string, pending int, err error) {
+	info, err := s.ask(ctx, "INFO", map[string]any{})
+	if err != nil {
+		return "", 0, err
+	}
+	c, action, filters, limit := cmp.Or(info.Config, &jetstream.ConsumerConfig{}), "update", s.filters(), s.Batch
+	if c.AckPolicy != jetstream.AckExplicitPolicy || c.DeliverSubject != "" {
+		return "", 0, fmt.Errorf("%s is not a pull consumer with the ack policy explicit: remove it, or use another name: %w", s.name, sdk.CodeBadArguments)
+	}
+	if info.Config == nil {
+		action = "create"
+	}
+	if s.Pool {
+		limit = 10 * maxBatch
+	}
+	gap = c.Metadata[gapKey]
+	if !slices.Equal(c.FilterSubjects, filters) { // a new or lost consumer, or other paths
+		gap = rand.Text()
+	} else if gap == s.reported {
+		gap = ""
+	}
+	if gap != c.Metadata[gapKey] || c.AckWait != ackWait || c.MaxDeliver != -1 || c.MaxAckPending != limit {
+		if c.Metadata == nil {
+			c.Metadata = map[string]string{}
+		}
+		c.Durable, c.FilterSubject, c.FilterSubjects, c.Metadata[gapKey] = s.name, "", filters, gap
+		c.AckWait, c.MaxDeliver, c.MaxAckPending = ackWait, -1, limit
+		_, err = s.ask(ctx, "CREATE", map[string]any{"stream_name": s.Stream, "config": c, "action": action})
+	}
+	return gap, info.Pending, err
+}
+
+// next returns the ID of a gap, or the messages that arrive within a second. Outside a pool, no earlier message is
+// unacknowledged.
+func (s *subscription) next(ctx context.Context) (gap string, messages []*nats.Msg, err error) {
+	count := s.Batch
+	if !time.Now().Before(s.due) {
+		var pending int
+		if gap, pending, err = s.declare(ctx); gap != "" || err != nil {
+			return gap, nil, err
+		}
+		s.due = time.Now().Add(checkTime)
+		if !s.Pool {
+			count = max(count, pending)
+		}
+	}
+	if messages, err = s.pull(ctx, count); err != nil {
+		return "", nil, explain(s.conn, err)
+	}
+	if len(messages) > 0 && count > 1 && !s.Pool {
+		if info, err := s.ask(ctx, "INFO", map[string]any{}); err != nil || info.Pending != len(messages) {
+			s.answer(messages, "-NAK")
+			return "", nil, cmp.Or(err, errors.New("earlier changes are not acknowledged yet"))
+		}
+	}
+	slices.SortFunc(messages, func(a, b *nats.Msg) int { return cmp.Compare(identityOf(a).sequence, identityOf(b).sequence) })
+	return "", messages, nil
+}
+
+func (s *subscription) pull(ctx context.Context, count int) (messages []*nats.Msg, err error) {
+	inbox, err := s.conn.SubscribeSync(s.conn.NewInbox())
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = inbox.Unsubscribe() }() // it fails only if the connection is closed
+	request := fmt.Appendf(nil, `{"batch":%d,"expires":%d}`, count, batchTime)
+	err = s.conn.PublishRequest("$JS.API.CONSUMER.MSG.NEXT."+s.Stream+"."+s.name, inbox.Subject, request)
+	for err == nil && len(messages) < count {
+		var msg *nats.Msg
+		if msg, err = within(ctx, inbox.NextMsgWithContext); err != nil || msg.Reply == "" { // a status ends the batch
+			break
+		}
+		messages = append(messages, msg)
+	}
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		leaveIfHung(s.conn)
+	}
+	return messages, err
+}
+
+func (s *subscription) answer(messages []*nats.Msg, word string) {
+	for _, msg := range messages {
+		_ = s.conn.Publish(msg.Reply, []byte(word)) // NATS then delivers the message again
+	}
+}
+
+// identity has the sequence number and the time of a message. The number alone can recur after a restore.
+type identity struct{ sequence, time uint64 }
+
+func identityOf(msg *nats.Msg) identity {
+	meta, err := msg.Metadata()
+	if err != nil {
+		return identity{}
+	}
+	return identity{meta.Sequence.Stream, uint64(meta.Timestamp.UnixNano())}
+}
