@@ -86,7 +86,7 @@ var errNotRunning = errors.New("plugin is not running")
 var errGone = errors.New("process is gone")
 
 // errDrained is how a stream ends whose frontend was drained. Who did not ask for that reads the text.
-var errDrained = errors.New("something other than this server has stopped the frontend")
+var errDrained = errors.New("something other than this server has stopped the frontend, for example with SIGTERM")
 
 // New returns a frontend that starts the command when it is served.
 func New(command Command) *Client {
@@ -311,7 +311,7 @@ func clientConfig(p *process, secure *tls.Config, dir string, log *slog.Logger) 
 func (r *running) explain(err error) error {
 	handshaken := r.process.stdout.fault()
 	r.stop()
-	said := r.process.stderr.last.suffix()
+	said := cmp.Or(r.process.stderr.last.suffix(), r.process.stdout.suffix())
 	switch {
 	case errors.Is(err, errNoStart), !r.process.started(): // as when a full disk has no room for the socket's folder
 		return err
@@ -364,13 +364,16 @@ func (r *running) stop() {
 
 // stopAfter stops the process and returns err. If the process has died, it adds the exit status and the reason.
 func (r *running) stopAfter(err error) error {
+	if errors.Is(err, errGone) { // the connection breaks before the exit, whose cause a kill would hide
+		awaitAll(goodbye, r.process.exited)
+	}
 	r.stop()
 	if !errors.Is(err, errGone) {
 		return err
 	}
 	ended, said := r.process.ended(), r.process.stderr.last
-	if ended == "" && !said.hasError() { // an ordinary message does not explain a kill
-		return err
+	if (ended == "" || strings.Contains(ended, "killed")) && !said.hasError() { // an ordinary message does not explain a kill
+		return fmt.Errorf("%w%s", err, ended)
 	}
 	return fmt.Errorf("%w%s%s", err, ended, said.suffix())
 }

@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -13,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"math/big"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -68,34 +70,37 @@ func (d *definition) GRPCClient(_ context.Context, _ *goplugin.GRPCBroker, conn 
 	return pluginpb.NewFrontendClient(conn), nil
 }
 
-// maxOpening is where the first line on a plugin's standard output is cut: the handshake, with a certificate in it, is
-// shorter.
+// maxOpening is where the line of the handshake is cut. With a certificate in it, that line is shorter.
 const maxOpening = 8 << 10
+
+// beginsHandshake finds the handshake, which may follow a line that lacks its end.
+var beginsHandshake = regexp.MustCompile(strconv.Itoa(goPlugin) + `\|\d{1,9}\|(unix|tcp)\|`)
 
 // mustServe is the remedy for a program that makes no handshake.
 const mustServe = "a frontend must call plugin.Serve or grove_frontend.serve"
 
-// noHandshake is the fault of a program that has written no line.
+// noHandshake is the fault of a program that has written no handshake.
 const noHandshake = "ended before the handshake: " + mustServe + ", and the server's log has what it printed"
 
-// opening is the standard output of a process. The first line is the handshake, which goes to who reads it; the rest
+// opening is the standard output of a process. The handshake goes to who reads it; the rest, before and after it,
 // is noise, and goes to the log. It is read by one goroutine.
 type opening struct {
 	pipe  io.Closer
 	in    *bufio.Reader
 	noise *lineLog
 
-	mu   sync.Mutex // guards line
-	line string     // the first one, once it was read
-	left []byte     // of it, not given out yet: used by the reader alone
-	read bool       // the first line was: likewise
+	mu    sync.Mutex // guards early and line
+	early string     // the start of the noise before the handshake
+	line  string     // the handshake, once it was read
+	left  []byte     // of it, not given out yet: used by the reader alone
+	read  bool       // the handshake was: likewise
 }
 
 func newOpening(pipe io.ReadCloser, noise *lineLog) *opening {
 	return &opening{pipe: pipe, in: bufio.NewReaderSize(pipe, maxOpening), noise: noise}
 }
 
-// Read implements io.Reader: the first line, and its end when everything else was logged.
+// Read implements io.Reader: the handshake, and its end when everything else was logged.
 func (o *opening) Read(p []byte) (int, error) {
 	if !o.read {
 		o.first()
@@ -106,6 +111,7 @@ func (o *opening) Read(p []byte) (int, error) {
 		return n, nil
 	}
 	_, err := o.in.WriteTo(o.noise)
+	o.noise.flush()
 	if err == nil {
 		err = io.EOF
 	}
@@ -113,11 +119,42 @@ func (o *opening) Read(p []byte) (int, error) {
 }
 
 func (o *opening) first() {
-	line, _ := o.in.ReadSlice('\n') // what is wrong with the pipe is seen when the rest is read
-	o.read, o.left = true, append([]byte(strings.TrimRight(string(line), "\r\n")), '\n')
+	line := strings.TrimRight(o.findHandshake(), "\r\n")
+	o.noise.flush()
+	o.read, o.left = true, []byte(line+"\n")
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.line = string(o.left[:len(o.left)-1])
+	o.line = line
+}
+
+// findHandshake logs the output up to the handshake, and returns that line, or "" if the output ends first.
+func (o *opening) findHandshake() string {
+	for logged := ""; ; logged = logged[max(0, len(logged)-32):] { // the handshake may begin in an earlier read
+		if _, err := o.in.Peek(1); err != nil {
+			return "" // what is wrong with the pipe is seen when the rest is read
+		}
+		next, _ := o.in.Peek(o.in.Buffered())
+		if at := beginsHandshake.FindStringIndex(logged + string(next)); at != nil {
+			_, _ = io.CopyN(o.noise, o.in, int64(max(0, at[0]-len(logged))))
+			rest, _ := o.in.ReadSlice('\n')
+			return logged[min(at[0], len(logged)):] + string(rest)
+		}
+		logged += string(next)
+		o.mu.Lock()
+		o.early = cmp.Or(o.early, strings.TrimSpace(string(next)))
+		o.mu.Unlock()
+		_, _ = io.CopyN(o.noise, o.in, int64(len(next)))
+	}
+}
+
+// suffix quotes what the process has printed in place of a handshake, as the end of an error.
+func (o *opening) suffix() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.line != "" || o.early == "" {
+		return ""
+	}
+	return fmt.Sprintf("; its standard output begins with %.80q", o.early)
 }
 
 // Close implements io.Closer.
@@ -132,8 +169,8 @@ func (o *opening) fault() string {
 	switch {
 	case line == "":
 		return noHandshake
-	case len(parts) < 5 || parts[0] != strconv.Itoa(goPlugin):
-		return fmt.Sprintf("wrote %.80q to standard output before the handshake: %s, and print nothing before that", line, mustServe)
+	case len(parts) < 5:
+		return fmt.Sprintf("wrote the incomplete handshake %.80q: %s", line, mustServe)
 	case parts[1] != strconv.Itoa(version):
 		return fmt.Sprintf("speaks version %.20q of the protocol, this server speaks %d", parts[1], version)
 	case parts[4] != "grpc":

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -45,21 +46,30 @@ func renameKeys(groups []string, attr slog.Attr) slog.Attr {
 // maxLine is where a plugin's line is cut.
 const maxLine = 64 << 10
 
-// lineLog is a writer that makes a log record of each line. It is used by one goroutine at a time.
+// lineWait is how long a line may lack its end before it is logged.
+const lineWait = 500 * time.Millisecond
+
+// lineLog is a writer that makes a log record of each line.
 type lineLog struct {
 	log    *slog.Logger
 	stream string     // the name of what the lines come from
 	level  slog.Level // of lines that do not say theirs
 	last   *lastLine  // gets each line too; nil for none
-	line   []byte
+
+	mu    sync.Mutex // guards what follows
+	line  []byte
+	timer *time.Timer // logs the unfinished line; nil if there is none
 }
 
 // Write implements io.Writer; it never fails.
 func (w *lineLog) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	for rest := p; len(rest) > 0; {
 		i := bytes.IndexByte(rest, '\n')
 		if i < 0 {
 			w.hold(rest)
+			w.emitLater()
 			break
 		}
 		w.hold(rest[:i])
@@ -73,7 +83,29 @@ func (w *lineLog) hold(part []byte) {
 	w.line = append(w.line, part[:min(len(part), maxLine-len(w.line))]...)
 }
 
+func (w *lineLog) emitLater() {
+	if w.timer != nil {
+		return
+	}
+	var timer *time.Timer
+	timer = time.AfterFunc(lineWait, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if w.timer == timer { // or else the line has ended meanwhile
+			w.emit()
+		}
+	})
+	w.timer = timer
+}
+
+// flush logs a last line that lacks its end.
+func (w *lineLog) flush() { _, _ = w.Write([]byte("\n")) }
+
 func (w *lineLog) emit() {
+	if w.timer != nil {
+		w.timer.Stop()
+		w.timer = nil
+	}
 	line := bytes.TrimRight(w.line, "\r ")
 	w.line = w.line[:0]
 	if len(line) == 0 {

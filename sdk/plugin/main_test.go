@@ -49,6 +49,7 @@ func TestMain(m *testing.M) {
 	case "garbage":
 		fmt.Println("hello, I am no plugin")
 		_, _ = io.Copy(io.Discard, os.Stdin)
+		os.Exit(0)
 	case "host of script":
 		fmt.Println(New(Command{Path: "bash", Args: os.Args[2:], Settings: []byte("{}")}).Serve(context.Background(), &fakeCore{}))
 		os.Exit(1)
@@ -101,6 +102,10 @@ func (f *testFrontend) Ready() (string, error) {
 func (f *testFrontend) Serve(ctx context.Context, host sdk.Host) error {
 	if f.Panic == "Serve" {
 		go panic("no port")
+	}
+	if f.Panic == "exit" {
+		fmt.Print("last words")
+		os.Exit(3)
 	}
 	if f.Fail != "" {
 		return errors.New(f.Fail)

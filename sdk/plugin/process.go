@@ -33,6 +33,7 @@ type process struct {
 	stderr *lineLog
 
 	killed     chan struct{} // closed by Kill
+	exited     chan struct{} // closed when exit is set
 	stdoutRead chan struct{} // closed by Wait
 	gone       chan struct{} // closed when the process and its children have ended, and their output is in the log
 
@@ -40,6 +41,7 @@ type process struct {
 	pid  int              // 0 before the start
 	dead bool             // Kill was called
 	exit *os.ProcessState // of the process, once it was waited for
+	own  bool             // the process had ended before Kill was called
 }
 
 var _ runner.Runner = (*process)(nil)
@@ -51,11 +53,11 @@ func newProcess(command Command, dir *folder, log *slog.Logger) (*process, error
 	if cmd.Err != nil {
 		return nil, withFileRemedy(command.Path, cmd.Err)
 	}
-	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir.path}, command.Env...)
+	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir.path, "PYTHONUNBUFFERED=1"}, command.Env...)
 	return &process{
 		cmd: cmd, pin: command.SHA256, dir: dir, stdout: new(opening),
 		stderr: &lineLog{log: log, stream: "stderr", level: slog.LevelWarn, last: new(lastLine)},
-		killed: make(chan struct{}), stdoutRead: make(chan struct{}), gone: make(chan struct{}),
+		killed: make(chan struct{}), exited: make(chan struct{}), stdoutRead: make(chan struct{}), gone: make(chan struct{}),
 	}, nil
 }
 
@@ -97,7 +99,7 @@ func (p *process) start() error {
 	}
 	p.dir.noteGroup(group)
 	p.pid = p.cmd.Process.Pid
-	p.stdout = newOpening(stdout, &lineLog{log: p.stderr.log, stream: "stdout", level: slog.LevelWarn})
+	p.stdout = newOpening(stdout, &lineLog{log: p.stderr.log, stream: "stdout", level: slog.LevelInfo})
 	go p.watch(group, stderr)
 	return nil
 }
@@ -110,12 +112,13 @@ func (p *process) watch(group *children.Group, stderr io.ReadCloser) {
 	go func() {
 		defer close(stderrRead)
 		_, _ = io.Copy(p.stderr, stderr) // fails when the pipe is closed below
-		p.stderr.emit()                  // the last line may lack its end
+		p.stderr.flush()
 	}()
 	exit, err := p.cmd.Process.Wait() // cmd.Wait would close the pipes before they are read
 	p.mu.Lock()
-	p.exit = exit
+	p.exit, p.own = exit, !p.dead
 	p.mu.Unlock()
+	close(p.exited)
 	if err == nil && exit.Success() { // a script may have left the frontend itself in the background
 		select {
 		case <-p.stdoutRead:
@@ -176,12 +179,15 @@ func (p *process) started() bool {
 	return p.pid != 0
 }
 
-// ended says how the process has ended by itself, or nothing. The host itself kills it, so SIGKILL says nothing.
+// ended says how the process has ended by itself, or nothing if the host has killed it.
 func (p *process) ended() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.exit != nil && p.exit.String() != "signal: killed" {
+	switch {
+	case p.exit != nil && p.exit.String() != "signal: killed":
 		return fmt.Sprintf(" (%v)", p.exit)
+	case p.exit != nil && p.own:
+		return " (signal: killed; the kernel's log says whether memory ran out)"
 	}
 	return ""
 }

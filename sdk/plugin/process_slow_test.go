@@ -129,7 +129,8 @@ func TestKilledProcessIsNoticed(t *testing.T) {
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
-		if err := <-served; err == nil || !strings.Contains(err.Error(), "plugin lines: process is gone") {
+		if err := <-served; err == nil || !strings.Contains(err.Error(), "plugin lines: process is gone") ||
+			!strings.Contains(err.Error(), "signal: killed") {
 			t.Errorf("serve: %v", err)
 		}
 		if open := core.sessions.Load(); open != 0 {
@@ -228,6 +229,18 @@ func TestWhatAPluginPrintsIsLogged(t *testing.T) {
 	}
 }
 
+// A wrapper greets before the handshake, and the frontend exits in the middle of a line.
+func TestFirstAndLastWordsAreLogged(t *testing.T) {
+	var log syncBuffer
+	c := command(t, "plugin", settings{Panic: "exit"})
+	c.Path, c.Args = "/bin/sh", []string{"-c", `printf "unbuffered: $PYTHONUNBUFFERED"; exec "$0" plugin`, c.Path}
+	c.Log = slog.New(slog.NewTextHandler(&log, nil))
+	err := New(c).Serve(t.Context(), &fakeCore{})
+	if !strings.Contains(log.String(), `msg="unbuffered: 1"`) || !strings.Contains(log.String(), `msg="last words"`) {
+		t.Errorf("%v, and the log has:\n%s", err, log.String())
+	}
+}
+
 func TestKilledHostLeavesNoOrphan(t *testing.T) {
 	address, next := reporter(t)
 	path, err := os.Executable()
@@ -322,15 +335,15 @@ func TestDeafProcessIsTakenForDead(t *testing.T) {
 func TestWhatIsNoPluginIsSaid(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ script, want string }{
-		"noise":    {"echo listening on port 80; sleep 60", `wrote "listening on port 80" to standard output before the handshake`},
+		"noise":    {"echo listening on port 80; sleep 60", `its standard output begins with "listening on port 80"`},
 		"silent":   {"exit 3", "log has what it printed (exit status 3)"},
 		"status 0": {"exit 0", "ended before the handshake: a frontend must call plugin.Serve"},
 		"error":    {"echo 'no port' >&2; exit 1", `ended before the handshake (exit status 1); its last message on standard error: "no port"`},
 		"usage":    {"echo 'a tool' >&2", "ended before the handshake: a frontend must call plugin.Serve"},
 		"version":  {"echo '1|9|unix|/tmp/x|grpc|'; sleep 60", `speaks version "9" of the protocol, this server speaks 1`},
 		"netrpc":   {"echo '1|1|unix|/tmp/x|netrpc|'; sleep 60", `speaks "netrpc", not grpc`},
-		"old form": {"echo '1|1|unix|/tmp/x'; sleep 60", "before the handshake"},
-		"endless":  {"while :; do printf xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx; done", `wrote "xxxxxxxx`},
+		"old form": {"echo '1|1|unix|/tmp/x'; sleep 60", "incomplete handshake"},
+		"endless":  {"printf %0200000d 0", `begins with "00000000`},
 		"no one":   {"echo '1|1|unix|/does/not/exist|grpc|'; sleep 60", "/does/not/exist"},
 	} {
 		t.Run(name, func(t *testing.T) {

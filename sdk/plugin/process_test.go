@@ -10,6 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk/plugin/internal/errorline"
 )
@@ -62,6 +65,42 @@ func TestNoiseAfterTheHandshakeIsLogged(t *testing.T) {
 	if !strings.Contains(said.String(), "noise nnn") {
 		t.Errorf("log: %.200s", said)
 	}
+}
+
+func TestHandshakeIsFoundAmidNoise(t *testing.T) {
+	const line = "1|1|unix|/x|grpc|\n"
+	for _, before := range []string{"", "\n", "a|b|c|d|e\r\n", "step 1", strings.Repeat("n", maxOpening-3)} {
+		text := before + line + "after"
+		for _, in := range []io.Reader{strings.NewReader(text), iotest.OneByteReader(strings.NewReader(text))} {
+			said := &syncBuffer{}
+			o := newOpening(io.NopCloser(in), &lineLog{log: slog.New(slog.NewTextHandler(said, nil))})
+			got, err := io.ReadAll(o)
+			if log := said.String(); err != nil || string(got) != line ||
+				!strings.Contains(log, strings.TrimSpace(before)) || !strings.Contains(log, "msg=after") || strings.Contains(log, "grpc") {
+				t.Errorf("after %.20q: handshake %q, %v, log %.200s", before, got, err, log)
+			}
+		}
+	}
+}
+
+// A frontend prints a dot for each step of its start, and never ends the line.
+func TestUnfinishedLineIsLoggedWithinASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		said := &syncBuffer{}
+		out, frontend := io.Pipe()
+		defer frontend.Close()
+		go io.Copy(io.Discard, newOpening(out, &lineLog{log: slog.New(slog.NewTextHandler(said, nil))}))
+		for _, text := range []string{"loading", ".", ".", "1|1|unix|/x|grpc|\nserving", ".", "."} {
+			_, _ = io.WriteString(frontend, text)
+			<-time.After(300 * time.Millisecond)
+			if synctest.Wait(); strings.HasPrefix(text, "1|") && !strings.Contains(said.String(), "msg=loading. ") {
+				t.Errorf("before the handshake: %s", said)
+			}
+		}
+		if !strings.Contains(said.String(), "msg=serving. ") {
+			t.Errorf("after the handshake: %s", said)
+		}
+	})
 }
 
 // TestSweepRemovesWhatIsDeadAndOwn makes folders as hosts leave them, and looks which are left.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -35,9 +36,9 @@ func Serve(frontend sdk.Frontend) {
 	s := newServer(frontend)
 	s.socket = inheritedSocket(os.Getenv(socketVariable))
 	hostPort = inheritPort()
-	// go-plugin replaces os.Stderr with a pipe to a gRPC stream, which loses the last words of a process that exits.
-	stderr := os.Stderr
-	s.greeted = sync.OnceFunc(func() { os.Stderr = stderr })
+	// go-plugin replaces both files with pipes to a gRPC stream, which loses the last words of a process that exits.
+	stdout, stderr := os.Stdout, os.Stderr
+	s.greeted = sync.OnceFunc(func() { os.Stdout, os.Stderr = stdout, stderr })
 	go exitWhenOver(s)
 	goplugin.Serve(&goplugin.ServeConfig{
 		HandshakeConfig:  handshake,
@@ -61,6 +62,7 @@ func exitWhenOver(s *server) {
 	select {
 	case <-s.attached:
 	case <-term:
+		slog.Error("the plugin got SIGTERM before it served")
 		os.Exit(1)
 	case <-time.After(attachTimeout):
 		slog.Error("the server did not open a stream to this plugin in time", "waited", attachTimeout)
@@ -205,15 +207,18 @@ func (s *server) detach(orphan bool) {
 func (s *server) run(ctx context.Context, stream packets) error {
 	l := newLink(stream)
 	host := newRemote(ctx, l)
+	intact, broke := context.WithCancelCause(ctx) // keeps the first reason for the end
+	defer broke(nil)
 	var writer sync.WaitGroup
 	writer.Go(func() {
-		if l.write() != nil {
+		if err := l.write(); err != nil {
+			broke(err)
 			s.stop()
 		}
 	})
 	go func() {
 		// The end of the stream is seen by its context, and by all who use the host.
-		_ = l.read(host.handle)
+		broke(l.read(host.handle))
 		l.close(errCoreGone) // first: who waits to send may hold what lose needs
 		host.lose(errCoreGone)
 		s.stop()
@@ -222,6 +227,9 @@ func (s *server) run(ctx context.Context, stream packets) error {
 	writer.Go(func() { tellReady(telling, l, s.frontend) })
 
 	err := s.frontend.Serve(ctx, host)
+	if cause := context.Cause(intact); cause != nil && !errors.Is(cause, context.Canceled) {
+		err = fmt.Errorf("the connection to the server broke: %w", cause)
+	}
 	tellNoMore()
 	l.close(errCoreGone)
 	writer.Wait()

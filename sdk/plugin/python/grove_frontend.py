@@ -49,6 +49,7 @@ WINDOW = 256 << 10  # bytes of a session's messages that may be on their way
 FEED_WINDOW = 1 << 20
 DRAIN_TIME = 10.0  # seconds that a frontend has to close what it opened
 ATTACH_TIME = 30.0
+MAX_CALLBACKS = 1 << 16  # that may wait in a session; the next event ends the session
 
 
 def _load():
@@ -413,6 +414,67 @@ class _Operations:
         return self.call(pb.Op(kind=LIST_CHILDREN, path=path.encode(), after=after.encode(), limit=limit))
 
 
+class _Callbacks:
+    """Runs the callbacks of a session in order. The thread that receives replies must not run them: they may wait for a reply."""
+
+    running: "dict[threading.Thread, float]" = {}  # when each running callback of the process has begun
+    failure = (float("-inf"), "")  # the time and the text of the last exception
+
+    def __init__(self) -> None:
+        self.changed = threading.Condition()  # guards what follows
+        self.waiting: collections.deque = collections.deque()  # a thread runs while it is not empty
+        self.returned, self.last_added = 0, float("-inf")
+
+    def add(self, callback: collections.abc.Callable, argument: object) -> None:
+        with self.changed:
+            if not self.waiting:
+                threading.Thread(target=self.run, args=(callback, argument), daemon=True).start()
+            self.waiting.append((callback, argument))
+            self.last_added = time.monotonic()
+
+    def run(self, callback: collections.abc.Callable, argument: object) -> None:
+        while True:
+            self.running[threading.current_thread()] = time.monotonic()
+            try:
+                callback(argument)
+            except BaseException as e:
+                logging.exception("a callback failed")
+                _Callbacks.failure = time.monotonic(), f"a callback has raised {e!r:.200}{_place(e)}"
+            del self.running[threading.current_thread()]
+            with self.changed:
+                self.waiting.popleft()
+                self.returned += 1
+                self.changed.notify_all()
+                if not self.waiting:
+                    return
+                callback, argument = self.waiting[0]
+
+    def catch_up(self) -> None:
+        """Lets earlier callbacks return first. It waits at most a second, because they may need a lock that the caller holds."""
+        if self.waiting and threading.current_thread() not in self.running:
+            with self.changed:
+                added = self.returned + len(self.waiting)
+                self.changed.wait_for(lambda: self.returned >= added, self.last_added + 1 - time.monotonic())
+
+    @classmethod
+    def warning(cls) -> str:
+        if any(time.monotonic() - began > 10 for began in list(cls.running.values())):
+            return "a callback has not returned for 10 s, and the later events of its session wait"
+        return cls.failure[1] if time.monotonic() - cls.failure[0] < 600 else ""
+
+
+class _Reply(concurrent.futures.Future):
+    """A future whose callbacks run in order with the events of its session."""
+
+    def __init__(self, callbacks: _Callbacks) -> None:
+        super().__init__()
+        self._callbacks = callbacks
+        self.set_running_or_notify_cancel()  # a submitted operation cannot be canceled
+
+    def add_done_callback(self, fn: collections.abc.Callable) -> None:
+        super().add_done_callback(lambda _: self._callbacks.add(fn, self))
+
+
 class Session(_Operations):
     """A session of one client. Operations take effect, and are answered, in the order in which they are submitted."""
 
@@ -423,13 +485,13 @@ class Session(_Operations):
         self._order = threading.Lock()  # held by the one who submits, who may wait for room
         self._lock = threading.Lock()  # guards what follows
         self._cookie, self._waiting, self._over = 0, {}, None
-        self._pinger = threading.Event()
+        self._pinger, self._callbacks = threading.Event(), _Callbacks()
         threading.Thread(target=self._receive, daemon=True).start()
         threading.Thread(target=self._ping, daemon=True).start()
 
     def submit(self, op):
         """Hands over an operation; the result of the future is its reply, which may say that it failed."""
-        future = concurrent.futures.Future()
+        future = _Reply(self._callbacks)
         with self._order:
             with self._lock:
                 if self._over:
@@ -455,6 +517,7 @@ class Session(_Operations):
             reply = self.submit(op).result(timeout)
         except concurrent.futures.TimeoutError:
             raise Failed(f"the server does not answer within {timeout} s") from None
+        self._callbacks.catch_up()
         if op.kind not in self._READS:
             _last_write.warnings = reply.result.warnings
         if reply.code != OK:
@@ -483,6 +546,7 @@ class Session(_Operations):
         """Lets go of the session, which lives on until its time-out."""
         self._call.close()
         self._finish(Closed("session is closed; open another one, as a ReopeningSession does"))
+        self._call.inbox.put(self._over)  # ends _receive
 
     def _receive(self):
         try:
@@ -492,12 +556,15 @@ class Session(_Operations):
                     self._deliver(message)
                 self._call.used(cost)
         except Failed as e:
+            self._call.close()
             self._finish(e)
 
     def _deliver(self, message):
         if message.HasField("event"):
+            if len(self._callbacks.waiting) >= MAX_CALLBACKS:
+                raise Closed(f"session is closed, because {MAX_CALLBACKS} events wait; on_event must return sooner")
             if self._on_event:
-                self._on_event(message.event)
+                self._callbacks.add(self._on_event, message.event)
             return
         with self._lock:
             future = self._waiting.pop(message.cookie, None)
@@ -708,7 +775,7 @@ class Host:
         self._has_logins = False  # the server has said that it answers the frame LogIn
 
     def open(self, timeout=10.0, identities=(), on_event=None, session_id=0, password=b"", last_zxid=0, address: str = ""):
-        """Makes a session, or takes one up again. on_event is called with each event of a watch, by one thread.
+        """Makes a session, or takes one up again. on_event gets the events of watches, one at a time, and may call the session.
         address is the IP address of the client, for the audit log."""
         who = _identities(identities)
         call, frame = self._ask(open=pb.Open(
@@ -877,7 +944,7 @@ class _Service:
             context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(e))
         except TypeError as e:  # the fault of a setting or of the program
             context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"{e}{_place(e)}")
-        except Exception as e:
+        except BaseException as e:
             logging.exception("configure failed")
             context.abort(grpc.StatusCode.UNKNOWN, f"{type(e).__name__}: {e}{_place(e)}")
         return pb.ConfigureReply()
@@ -899,11 +966,11 @@ class _Service:
         try:
             if self.frontend.where != "":
                 self.frontend.check_health()
-        except Exception as e:
+        except BaseException as e:
             reply.problem = f"the health check fails: {e}{_place(e)}"
         try:
             reply.metrics.extend(pb.Metric(name=name, labels=labels, value=value) for name, labels, value in self.frontend.metrics())
-        except Exception:
+        except BaseException:
             logging.exception("the metrics are left out")
         return reply
 
@@ -938,7 +1005,7 @@ class _Service:
             self.frontend.serve(self.host, self.stop)
             if not self.stop.is_set():
                 self.error = "frontend ended by itself"
-        except Exception as e:
+        except BaseException as e:  # sys.exit would end only this thread
             if not self.stop.is_set():
                 logging.exception("frontend failed")
                 self.error = f"{type(e).__name__}: {e}{_place(e)}"
@@ -949,11 +1016,12 @@ class _Service:
     def _tell_ready(self):
         told = object()
         while not self.stop.is_set():
-            where = self.frontend.where
-            if where != told:
+            where, warning = self.frontend.where, _Callbacks.warning()
+            if (where, warning) != told:
                 ready = pb.Ready(where=where) if where != "" else pb.Ready(why_not="starting")
+                ready.warning = warning.encode(errors="replace").decode()
                 self.host._send(0, ready=ready)
-                told = where
+                told = where, warning
             self.stop.wait(0.01)
 
 
@@ -963,7 +1031,21 @@ class _HostLog(logging.Handler):
     def emit(self, record):
         when = datetime.datetime.fromtimestamp(record.created, datetime.timezone.utc).isoformat()
         level = {"WARNING": "warn", "CRITICAL": "error"}.get(record.levelname, record.levelname.lower())
-        print(json.dumps({"@timestamp": when, "@level": level, "@message": self.format(record)}), file=sys.stderr, flush=True)
+        line = json.dumps({"@timestamp": when, "@level": level, "@message": self.format(record)})
+        print(f"\n{line}\n", end="", file=sys.stderr, flush=True)  # in one write, and apart from an unfinished line
+
+
+def _flush() -> None:
+    """Empties the buffers that remain if the program has ignored PYTHONUNBUFFERED, as with python -I."""
+    for stream in sys.stdout, sys.stderr:
+        with contextlib.suppress(Exception):  # the program may have closed or replaced the stream
+            stream.flush()
+
+
+def _keep_flushing() -> None:
+    while True:
+        _flush()
+        time.sleep(0.2)
 
 
 def _certificate():
@@ -1044,7 +1126,8 @@ def serve(frontend):
     signal.signal(signal.SIGHUP, lambda *_: None)  # it may be meant for the server
     signal.signal(signal.SIGTERM, lambda *_: service.stop.set())
     _, line = _listen(service)
-    print(line, flush=True)
+    threading.Thread(target=_keep_flushing, daemon=True).start()
+    print(line + "\n", end="", flush=True)
     os.dup2(2, 1)  # what is printed from here on goes to the log of the node
     if service.attached.wait(ATTACH_TIME):
         service.stop.wait()
@@ -1054,5 +1137,5 @@ def serve(frontend):
             logging.error("frontend does not stop")
     else:
         logging.error("host opened no stream")
-    sys.stderr.flush()
+    _flush()
     os._exit(0)  # threads that wait for clients end with the process

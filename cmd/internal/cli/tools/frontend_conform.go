@@ -33,6 +33,7 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 			"  handshake, ready      start, take its settings, and serve\n" +
 			"  life cycle            close the sessions of clients that have gone, or keep them in a pool\n" +
 			"  order                 answer correctly when the server is slow (needs --client)\n" +
+			"  warnings              report no fault to 'grove doctor', such as a failed callback (a warning)\n" +
 			"  back-pressure         catch up after a pause, without 256 MiB more memory\n" +
 			"  resume, compaction    miss no change after an interruption, also when old changes are gone\n" +
 			"  leader change, crash  serve again after its sessions ended, and after a kill\n" +
@@ -40,7 +41,6 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 			"  login                 survive a stranger where a login is required; with --client, serve only a user\n" +
 			"  open nodes            let a new node inherit its parent's ACL (a warning; needs --client)\n" +
 			"  addresses             pass the client's address with each login (a warning; needs --client)\n" +
-			"  noise                 print nothing to standard output\n" +
 			"  settings              refuse an unknown setting by name\n\n" +
 			"--client names a shell command that plays a client of the program, and fails if an answer is wrong. It finds\n" +
 			"the address in GROVE_ADDRESS (host:port) and in GROVE_WHERE (as the program says it). It runs many times, also\n" +

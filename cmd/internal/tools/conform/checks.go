@@ -115,6 +115,14 @@ func order(ctx context.Context, t *trial) error {
 	return t.alive()
 }
 
+// warnings: the clients so far have caused nothing that 'grove doctor' would report, such as an exception in a Python callback.
+func warnings(_ context.Context, t *trial) error {
+	if text := t.run.client.Warning(); text != "" {
+		return warning("the program warns: " + text)
+	}
+	return nil
+}
+
 // leaderChange: all sessions and feeds end, and the program serves those who come after. It may end, and be started again.
 func leaderChange(ctx context.Context, t *trial) error {
 	since, followed := len(t.witness.followed(0)), t.witness.feeds() > 0
@@ -136,14 +144,6 @@ func leaderChange(ctx context.Context, t *trial) error {
 		return err
 	}
 	return t.visitIfAny(ctx)
-}
-
-// noise: standard output belongs to the handshake.
-func noise(_ context.Context, t *trial) error {
-	if lines := t.said.onStdout(); len(lines) > 0 {
-		return fmt.Errorf("the program prints to standard output: %.80q", lines[0])
-	}
-	return nil
 }
 
 // settings: a key that the program does not know is refused, as otherwise a misspelt one would be without effect.

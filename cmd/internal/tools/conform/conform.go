@@ -67,6 +67,7 @@ var checks = []step{
 	{"ready", true, ready},
 	{"life cycle", false, lifeCycle},
 	{"order", false, order},
+	{"warnings", false, warnings},
 	{"back-pressure", false, pressure},
 	{"resume", false, resume},
 	{"compaction", false, compaction},
@@ -76,7 +77,6 @@ var checks = []step{
 	{"login", false, login},
 	{"open nodes", false, openNodes},
 	{"addresses", false, addresses},
-	{"noise", false, noise},
 	{"settings", false, settings},
 }
 

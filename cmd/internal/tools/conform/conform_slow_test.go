@@ -18,7 +18,8 @@ import (
 // faults are what a program can do wrong, the check that must find it, and what that says.
 var faults = map[string]struct{ check, reason string }{
 	"waits by hand":       {"by hand", "still runs"},
-	"greets":              {"handshake", "wrote \"welcome\" to standard output before the handshake"},
+	"warns":               {"warnings", "a callback has failed"},
+	"exits early":         {"handshake", "exit status 7"},
 	"never ready":         {"ready", "not yet"},
 	"fails":               {"ready", "cannot listen"},
 	"keeps sessions":      {"life cycle", "sessions are open"},
@@ -36,7 +37,6 @@ var faults = map[string]struct{ check, reason string }{
 	"shares a login":      {"login", "after another client has logged in"},
 	"creates open nodes":  {"open nodes", "gives /visited the open ACL"},
 	"omits the address":   {"addresses", "without the client's address"},
-	"prints":              {"noise", "hello"},
 	"takes anything":      {"settings", "accepts the unknown setting"},
 }
 
@@ -51,7 +51,7 @@ func TestEveryCheckCanFail(t *testing.T) {
 				want.check = "handshake" // it ended before it was asked whether it is ready
 			}
 			outcome := Failed
-			if want.check == "open nodes" || want.check == "addresses" {
+			if want.check == "open nodes" || want.check == "addresses" || want.check == "warnings" {
 				outcome = Warning
 			}
 			if got[want.check].Outcome != outcome || !strings.Contains(got[want.check].Reason, want.reason) {

@@ -81,7 +81,7 @@ func program(fault string) {
 	case "exits early":
 		fmt.Fprintln(os.Stderr, "cannot open users.db")
 		os.Exit(7)
-	case "greets":
+	case "none": // a good program may print before the handshake
 		fmt.Println("welcome")
 	case "waits by hand":
 		if os.Getenv("GROVE_PLUGIN") == "" {
@@ -104,6 +104,10 @@ type faulty struct {
 }
 
 func (f *faulty) Name() string { return "faulty" }
+
+func (f *faulty) Warning() string {
+	return map[string]string{"warns": "a callback has failed"}[f.fault]
+}
 
 func (f *faulty) Configure(raw []byte) error {
 	decoder := json.NewDecoder(strings.NewReader(string(raw)))
@@ -135,7 +139,7 @@ func (f *faulty) Serve(ctx context.Context, host sdk.Host) error {
 		}
 		defer os.Remove(f.Lock)
 	}
-	if f.fault == "prints" {
+	if f.fault == "none" {
 		fmt.Println("hello")
 	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

@@ -13,7 +13,6 @@ import (
 // said is the log of the program's processes, as far as the checks want to know of it.
 type said struct {
 	mu      sync.Mutex // guards what follows
-	printed []string   // lines on standard output, beside the handshake
 	unclean []string   // why a process had to be ended by force
 	output  []string   // the latest lines of all streams that no result has shown yet
 	crash   string     // the first line of a panic among them; "" for none
@@ -40,14 +39,10 @@ func (s *said) Handle(_ context.Context, record slog.Record) error {
 	record.Attrs(func(a slog.Attr) bool { attrs[a.Key] = a.Value.String(); return true })
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if record.Message != uncleanEnd {
-		s.hear(record, attrs)
-	}
-	switch {
-	case attrs["stream"] == "stdout":
-		s.printed = keep(s.printed, record.Message)
-	case record.Message == uncleanEnd:
+	if record.Message == uncleanEnd {
 		s.unclean = keep(s.unclean, attrs["error"])
+	} else {
+		s.hear(record, attrs)
 	}
 	return nil
 }
@@ -107,12 +102,6 @@ func keep(lines []string, line string) []string {
 		return lines
 	}
 	return append(lines, line)
-}
-
-func (s *said) onStdout() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return append([]string(nil), s.printed...)
 }
 
 // forced is why the last process had to be ended by force, "" when it had not.
