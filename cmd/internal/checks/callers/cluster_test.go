@@ -64,7 +64,7 @@ func (c *cluster) write(name, text string) {
 
 func (c *cluster) command(line string) *exec.Cmd {
 	cmd := exec.CommandContext(c.ctx, c.grove, strings.Fields(line)...)
-	cmd.Dir, cmd.Env = c.dir, []string{"HOME=" + c.dir, "PATH=" + os.Getenv("PATH")}
+	cmd.Dir, cmd.Env = c.dir, []string{"HOME=" + c.dir, "PATH=" + os.Getenv("PATH"), "GORACE=" + os.Getenv("GORACE")}
 	return cmd
 }
 

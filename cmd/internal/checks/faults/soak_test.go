@@ -110,8 +110,7 @@ func folder(t *testing.T) string {
 		}
 		logs, _ := filepath.Glob(filepath.Join(dir, "*.log")) // the pattern is valid
 		for _, name := range logs {
-			text, _ := os.ReadFile(name) // the test has failed already
-			t.Logf("--- %s\n%s", filepath.Base(name), text[max(0, len(text)-16<<10):])
+			program.ShowLog(t, name)
 		}
 	})
 	return dir

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/checks/program"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/usage"
@@ -90,12 +91,7 @@ func (m *member) enforceLimit(frontends []int) (within bool) {
 
 func (m *member) report() {
 	m.t.Logf("the member had at most %d MiB", m.peak.Load()>>20)
-	if m.t.Failed() {
-		log := readFile(m.t, m.LogFile())
-		ends := regexp.MustCompile(`(?m)^.*(plugin ended|panic|fatal error).*$`).FindAllString(log, 10)
-		m.t.Log("its lines about ended frontends:\n" + strings.Join(ends, "\n"))
-		m.t.Log("the end of its log:\n" + log[max(0, len(log)-1000):])
-	}
+	program.ShowLog(m.t, m.LogFile())
 }
 
 func (m *member) api(route string) string { return "http://" + m.HTTP + "/v1/" + route }

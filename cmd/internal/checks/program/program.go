@@ -35,6 +35,22 @@ func Build(t *testing.T, main string, flags ...string) string {
 	return built
 }
 
+// ShowLog prints a server's log if the test has failed: all lines of its frontends, and the last 16 KiB of the other lines.
+func ShowLog(t *testing.T, file string) {
+	if !t.Failed() {
+		return
+	}
+	log, _ := os.ReadFile(file) // a server that has not started has no log
+	var shown strings.Builder
+	left := len(log)
+	for line := range strings.Lines(string(log)) {
+		if left -= len(line); left < 16<<10 || strings.Contains(line, "plugin") {
+			shown.WriteString(line)
+		}
+	}
+	t.Logf("--- %s\n%s", filepath.Base(file), &shown)
+}
+
 // dependOnSource lists the folders of the module. 'go test' notes that, and does not reuse a result after one of their files
 // has changed. It cannot see what 'go build' reads.
 func dependOnSource(t *testing.T) {

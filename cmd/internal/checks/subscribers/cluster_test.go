@@ -111,7 +111,7 @@ func newCluster(t *testing.T, size int) *cluster {
 	return c
 }
 
-// keepLogs lets the servers log to the folder of -logs. Without that flag, a test that fails prints the end of each log.
+// keepLogs lets the servers log to the folder of -logs. Without that flag, a test that fails prints each log.
 func keepLogs(t *testing.T, servers []*testcluster.Server) {
 	if *logsFlag != "" {
 		logs, err := filepath.Abs(filepath.Join(*logsFlag, t.Name()))
@@ -124,9 +124,7 @@ func keepLogs(t *testing.T, servers []*testcluster.Server) {
 	}
 	t.Cleanup(func() {
 		for _, s := range servers {
-			if text, err := os.ReadFile(s.LogFile()); err == nil && t.Failed() {
-				t.Logf("the log of %s ends with:\n%s", s.ID, text[max(0, len(text)-4096):])
-			}
+			program.ShowLog(t, s.LogFile())
 		}
 	})
 }

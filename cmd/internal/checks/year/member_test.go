@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/cmd/internal/checks/program"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -79,9 +80,7 @@ func newMembers(t *testing.T, grove string, n int, flags ...string) (all []*memb
 			"--nats.account_streams", "--sasl.users=super:secret",
 		}, flags)})
 		t.Cleanup(func() {
-			if log, err := os.ReadFile(s.LogFile()); err == nil && t.Failed() {
-				t.Logf("the end of the log of %s:\n%s", s.ID, log[max(0, len(log)-1000):])
-			}
+			program.ShowLog(t, s.LogFile())
 		})
 	}
 	return all
