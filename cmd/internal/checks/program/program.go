@@ -44,7 +44,8 @@ func ShowLog(t *testing.T, file string) {
 	var shown strings.Builder
 	left := len(log)
 	for line := range strings.Lines(string(log)) {
-		if left -= len(line); left < 16<<10 || strings.Contains(line, "plugin") {
+		left -= len(line)
+		if left < 16<<10 || strings.Contains(line, "plugin") {
 			shown.WriteString(line)
 		}
 	}

@@ -115,7 +115,7 @@ func order(ctx context.Context, t *trial) error {
 	return t.alive()
 }
 
-// warnings: the clients so far have caused nothing that 'grove doctor' would report, such as an exception in a Python callback.
+// warnings: the program reports no fault to 'grove doctor' after its first clients, such as a failed Python callback.
 func warnings(_ context.Context, t *trial) error {
 	if text := t.run.client.Warning(); text != "" {
 		return warning("the program warns: " + text)
