@@ -166,7 +166,12 @@ class Story:
             program.stop()
 
     async def lose_consumers(self) -> None:
-        self.admin(*(f"nats consumer remove {program.name}" for program in self.programs))
+        def remove(program: Program) -> bool:
+            """The command refuses while the last program's new consumer has no leader."""
+            return subprocess.call([*self.tree.command, "nats", "consumer", "remove", program.name]) == 0
+
+        for program in self.programs:
+            await self.expect(f"{program.name} is removed", remove, [program])
         await self.expect("a removed consumer is a gap", lambda p: p.events()[:1] == [["gap"]])
         await self.catch_up("removal")
         self.stop()
