@@ -67,7 +67,7 @@ func (n *Node) listChanged(ctx context.Context, by sdk.Operator, request Changed
 		err = errBeforeChangeLog
 	}
 	if err != nil {
-		return ChangedReply{Error: err.Error()}
+		return ChangedReply{Error: err.Error(), Denied: errors.Is(err, errNoReader) || errors.Is(err, errHiddenNodes)}
 	}
 	return c.reply
 }
@@ -136,7 +136,8 @@ func (c *changedNodes) listTransactions(ctx context.Context) error {
 	c.node.store.View(func(s *fsm.State) { floor = c.node.feeds.files.Floor(s) })
 	var found []ChangedTransaction
 	for step := int64(1024); c.last > floor && len(found) <= limit; step = 8 * min(step, 1<<59) {
-		c.reply.After, c.reply.Transactions = max(floor, c.last-step), nil
+		c.node.store.View(func(s *fsm.State) { c.reply.After = max(floor, s.Feed.Preceding(c.last-step)) })
+		c.reply.Transactions = nil
 		err := c.search(ctx, c.addTransaction)
 		if compacted, ok := errors.AsType[*sdk.CompactedError](err); ok && compacted.Floor > floor {
 			floor = compacted.Floor
@@ -147,6 +148,7 @@ func (c *changedNodes) listTransactions(ctx context.Context) error {
 		found, c.last = append(c.reply.Transactions, found...), c.reply.After
 	}
 	c.reply.Transactions, c.reply.More = found[max(len(found)-limit, 0):], len(found) > limit
+	c.reply.After = floor
 	return nil
 }
 

@@ -600,7 +600,9 @@ func (c *client) changedIs(request ChangedRequest, want func(ChangedReply) bool)
 }
 
 func tellsOnly(err error) func(ChangedReply) bool {
-	return func(r ChangedReply) bool { return reflect.DeepEqual(r, ChangedReply{Error: err.Error()}) }
+	return func(r ChangedReply) bool {
+		return reflect.DeepEqual(r, ChangedReply{Error: err.Error(), Denied: err != context.DeadlineExceeded})
+	}
 }
 
 func TestChangedNodesRevealsNoPrivateChange(t *testing.T) {

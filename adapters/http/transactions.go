@@ -8,8 +8,9 @@ import (
 // Transactions lists the last transactions of a subtree, the oldest first.
 type Transactions struct {
 	Transactions []Transaction `json:"transactions"`
-	More         bool          `json:"more"`   // there are earlier transactions
-	Hidden       bool          `json:"hidden"` // the list lacks changes that the caller may not read
+	More         bool          `json:"more"`      // there are earlier transactions
+	Truncated    bool          `json:"truncated"` // the change log has dropped the earlier transactions
+	Hidden       bool          `json:"hidden"`    // the list lacks changes that the caller may not read
 }
 
 // Transaction says who has changed which nodes of a subtree.

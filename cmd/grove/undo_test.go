@@ -414,3 +414,20 @@ func TestRollbackWithoutTheHash(t *testing.T) {
 		}
 	})
 }
+
+// Each leader continues at a much higher zxid.
+func TestHistoryListsTheTransactionsOfEarlierLeaders(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := newWorkstation(t)
+		w.startCluster(3, "")
+		w.works("history on /shop"+adminProfile, "")
+		for i, leader := range []string{"n1", "n2", "n3"} {
+			time.Sleep(time.Minute)
+			w.works("member move-leader "+leader+adminProfile, "")
+			w.works(fmt.Sprint("create /shop/", i, adminProfile), "")
+		}
+		listed := w.works("history -r /shop"+adminProfile, `(?s)/shop/0.*/shop/1.*/shop/2`)
+		zxid := regexp.MustCompile(`(?m)^(0x\w+).*/shop/1$`).FindStringSubmatch(listed)[1]
+		w.works("rollback /shop --revert "+zxid+adminProfile, "1 deleted")
+	})
+}

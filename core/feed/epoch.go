@@ -45,6 +45,15 @@ func (w *Window) Replaced(zxid int64) (begin int64, replaced bool) {
 	return w.epochs[next].begin, true
 }
 
+// Preceding returns a zxid from which the window can be followed without missing a transaction after zxid. That is zxid
+// itself, unless it lies between two epochs.
+func (w *Window) Preceding(zxid int64) int64 {
+	if next := sort.Search(len(w.epochs), func(i int) bool { return w.epochs[i].begin > zxid }); next < len(w.epochs) {
+		return min(zxid, w.epochs[next].last)
+	}
+	return zxid
+}
+
 // Horizon returns the zxid up to which no reader may get transactions from elsewhere: Forget has dropped them, or Replaced
 // may no longer know their epochs.
 func (w *Window) Horizon() int64 {

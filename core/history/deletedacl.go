@@ -12,6 +12,27 @@ import (
 // maxACLText limits the bytes that an ACL adds to an entry.
 const maxACLText = 4 << 10
 
+// deletedKeys returns the keys with which the entry of a delete describes the node, each after a comma.
+func (k *Keeper) deletedKeys(e *tree.Effect) []byte {
+	text, a := k.deletedACL(e), e.Attributes
+	if !k.KeepsKinds || a == nil {
+		return text
+	}
+	if a.Sequence != 0 {
+		text = appendNumber(text, `,"sequence":`, a.Sequence)
+	}
+	if a.TTL != 0 {
+		text = appendNumber(text, `,"ttl":`, a.TTL)
+	}
+	if a.Lease != 0 {
+		text = appendNumber(text, `,"lease":`, a.Lease)
+	}
+	if a.Container {
+		text = append(text, `,"container":true`...)
+	}
+	return text
+}
+
 // deletedACL returns the key "acl" for the entry of a delete: the ACL as the node's readers could see it, without hashes.
 // The list is empty for the open ACL. It returns nil for other effects, and for an ACL that an entry cannot hold.
 func (k *Keeper) deletedACL(e *tree.Effect) []byte {

@@ -52,6 +52,7 @@
 // node that another client creates there before the server does is deleted at the end of the client's transaction.
 //
 // From feature level 6 on, the entry of a delete has the ACL of the node without hashes, so that a rollback can restore it.
+// From level 8 on, it also has the keys sequence, ttl, lease and container, if the node had those attributes.
 //
 // The roles of spaces and the limits of tokens hold for an entry as for its node; see core/internal/accounts.
 //

@@ -39,6 +39,9 @@ type Keeper struct {
 	// KeepsACLs adds the ACL of a node to the entry of its delete, from feature level 6 on.
 	KeepsACLs bool
 
+	// KeepsKinds adds the attributes of a node to the entry of its delete, from feature level 8 on.
+	KeepsKinds bool
+
 	// TrimsAged lets Trim delete the entries that are too old, from feature level 6 on.
 	TrimsAged bool
 

@@ -160,7 +160,7 @@ func testDeterminism(t *testing.T, countsNames bool, owners Owners) {
 		}
 		at := tree.Stamp{Zxid: zxid, Time: 10 * zxid}
 		a, b := straight.apply(at, super, &op), travelled.apply(at, super, &op)
-		if got, want := fmt.Sprint(a), fmt.Sprint(b); got != want {
+		if got, want := describe(a), describe(b); got != want {
 			t.Fatalf("transaction %d: effects\n%s\nand\n%s", zxid, got, want)
 		}
 		if err := equal(straight.tree, &straight.keeper); err != nil {
@@ -353,4 +353,14 @@ func BenchmarkRecord(b *testing.B) {
 			}
 		})
 	}
+}
+
+// describe prints effects, with the values of their attributes instead of the addresses.
+func describe(effects []tree.Effect) (text string) {
+	for _, e := range effects {
+		attributes := e.Attributes
+		e.Attributes = nil
+		text += fmt.Sprintln(e, attributes)
+	}
+	return text
 }

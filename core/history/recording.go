@@ -91,11 +91,11 @@ func (r *recording) note(l *ledger, e *tree.Effect) {
 	if r.prepare(l, above, may) && e.Kind != sdk.Created && l.Keep > 1 {
 		r.put(l, above, may, beforeEntry(&e.Before), nil)
 	}
-	r.put(l, above, may, newEntry(r.at, r.writer(), &e.Change), r.deletedACL(e))
+	r.put(l, above, may, newEntry(r.at, r.writer(), &e.Change), r.deletedKeys(e))
 	r.shorten(l, above)
 }
 
-// put writes an entry, with the result of deletedACL.
+// put writes an entry, with the result of deletedKeys.
 func (r *recording) put(l *ledger, above string, may []sdk.ACL, entry Entry, acl []byte) {
 	r.text = entry.append(r.text[:0], acl...)
 	op := sdk.Op{Kind: sdk.OpCreate, Path: above + "/", Data: r.text, ACL: may, Mode: sdk.ModePersistentSequential}

@@ -65,7 +65,7 @@ func (r *recording) affords(l *grown, e *tree.Effect) bool {
 	if _, has := r.tree.Stat(above); !has && l.Keep > 1 {
 		cost = 2*cost + int64(len(e.Before.Data))
 	}
-	cost += int64(len(r.deletedACL(e)))
+	cost += int64(len(r.deletedKeys(e)))
 	if cost > r.room.bytes {
 		return false
 	}

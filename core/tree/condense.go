@@ -162,6 +162,7 @@ type deletes struct {
 	root    number // of the counted subtree, or 0
 	steps   []step
 	cleared []clearing
+	kinds   map[number]expiry // of the deleted nodes that had an expiry
 
 	// A rollback restores these.
 	pzxids   []formerPzxid
@@ -206,7 +207,7 @@ func deletesFor(w *write, path string, at number) *deletes {
 	if d := w.effects[last].many; d != nil && d.root == root && len(d.steps) < maxSteps {
 		return d
 	}
-	d := &deletes{tree: t, root: root}
+	d := &deletes{tree: t, root: root, kinds: make(map[number]expiry)}
 	w.effects = append(w.effects, Effect{many: d})
 	w.note(undo{kind: manyDeleted, many: d})
 	if root != 0 {
@@ -219,8 +220,12 @@ func deletesFor(w *write, path string, at number) *deletes {
 func (d *deletes) remove(w *write, path string, at number) {
 	t, n := d.tree, d.tree.nodes.at(at)
 	family := t.nodes.household(t.nodes.at(n.parent))
+	l, expires := t.expiries.of(at)
+	if expires {
+		d.kinds[at] = l
+	}
 	if w.keep {
-		if l, expires := t.expiries.of(at); expires {
+		if expires {
 			d.expiries = append(d.expiries, expiringNode{l, at, n.owner != 0})
 		}
 		if family.pzxid != w.at.Zxid {
@@ -321,6 +326,9 @@ func (d *deletes) effect(i int) *Effect {
 		before := &d.cleared[s.cleared-1]
 		e.Kind, value = sdk.Changed, before.value
 		e.Before = Version{Stamp: before.revision.stamp(n), Number: before.revision.version, Data: before.data}
+	} else {
+		l, expires := d.kinds[s.node]
+		e.Attributes = t.lastAttributes(s.node, l, expires)
 	}
 	if value.Writes > 0 {
 		e.Counted = &sdk.Counted{Revision: d.revision, Before: value, After: sdk.Value{Lease: d.ended}}

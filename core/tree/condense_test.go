@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 
@@ -23,6 +24,8 @@ type purge struct {
 	zxid      int64
 	lines     []string
 	condensed int
+
+	attributes []string // of all effects; the checksum leaves them out
 }
 
 func (p *purge) note(values ...any) { p.lines = append(p.lines, fmt.Sprint(values...)) }
@@ -129,6 +132,7 @@ func (p *purge) run() {
 func (p *purge) noteEffects(effects []tree.Effect) {
 	for e := range tree.All(effects) {
 		p.note(e.Kind, e.Path, e.Data, e.Change.Version, e.Owner, e.Counted, len(e.ACL), len(e.ParentACL), e.Before)
+		p.attributes = append(p.attributes, fmt.Sprint(e.Attributes))
 	}
 	if tree.KeyEffects(effects, purgedRoot) != nil {
 		p.condensed++
@@ -170,6 +174,9 @@ func (p *purge) wantSame(plain *purge, condensed int) {
 		if plain.lines[i] != p.lines[i] {
 			p.t.Fatalf("line %d:\n got %s\nwant %s", i, p.lines[i], plain.lines[i])
 		}
+	}
+	if !slices.Equal(plain.attributes, p.attributes) {
+		p.t.Error("the deleted nodes have other attributes")
 	}
 	if len(plain.lines) != len(p.lines) || p.condensed < condensed {
 		p.t.Errorf("the tree has %d of %d lines, and %d condensed transactions", len(p.lines), len(plain.lines), p.condensed)

@@ -45,6 +45,7 @@ func (w *write) remove(path string, at number) {
 	family := t.nodes.household(t.nodes.at(n.parent))
 	holder := t.holders.of(at)
 	w.note(undo{kind: sdk.Deleted, path: path, node: at, expiry: l, expires: expires, holder: holder, pzxid: family.pzxid})
+	attributes := t.lastAttributes(at, l, expires)
 	t.unlink(at, path)
 	if !w.keep {
 		t.limbo = append(t.limbo, at)
@@ -52,7 +53,17 @@ func (w *write) remove(path string, at number) {
 	family.pzxid = w.at.Zxid
 	last := t.nodes.held(n)
 	w.tell(sdk.Change{Kind: sdk.Deleted, Path: path, Version: last.Number}, n, last)
+	w.effects[len(w.effects)-1].Attributes = attributes
 	w.track(at, holder)
+}
+
+// lastAttributes returns the Attributes for the effect of a delete.
+func (t *Tree) lastAttributes(at number, l expiry, expires bool) *sdk.Attributes {
+	creations, lease := t.nodes.creations(t.nodes.at(at)), t.holders.of(at)
+	if creations == 0 && lease == 0 && !expires {
+		return nil
+	}
+	return &sdk.Attributes{Sequence: creations, TTL: l.ttl, Lease: lease, Container: expires && l.ttl == 0}
 }
 
 // clearValue takes the data and the lease from a node that stays as a parent.

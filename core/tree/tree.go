@@ -22,6 +22,8 @@ type Effect struct {
 	Before    Version
 	FormerACL []sdk.ACL // only of a change of the ACL
 
+	Attributes *sdk.Attributes // only of a delete, without Revision; nil if the node had none
+
 	many *deletes // instead of all the above; see Condense
 }
 

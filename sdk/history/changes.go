@@ -35,6 +35,8 @@ type Change struct {
 	From    string   // the address of the writer, or "" if it is not known
 	Session int64    // of the writer, or 0 if it is not known
 	Data    []byte   // of a created or changed node; nil and empty are different values
+
+	Attributes sdk.Attributes // of a deleted node, without Revision; zero if it was deleted below feature level 8
 }
 
 // HasData reports whether the change began a version of the data, even one with nil data.
@@ -97,6 +99,8 @@ type header struct {
 	From    string   `json:"from"`
 	Session int64    `json:"session"`
 	Null    bool     `json:"null"` // the node had no data, which differs from empty data
+
+	sdk.Attributes
 }
 
 // ParseChange decodes a change as the server stores it: one line of JSON, then the data of the node. It leaves Number 0,
@@ -110,7 +114,7 @@ func ParseChange(stored []byte) (Change, error) {
 	if err := json.Unmarshal(line, &h); err != nil {
 		return Change{}, fmt.Errorf("history entry: %w", err)
 	}
-	change := Change{Zxid: h.Zxid, Time: h.Time, Version: h.Version, Who: h.Who, From: h.From, Session: h.Session}
+	change := Change{Zxid: h.Zxid, Time: h.Time, Version: h.Version, Who: h.Who, From: h.From, Session: h.Session, Attributes: h.Attributes}
 	for kind := sdk.Created; kind <= sdk.ACLChanged; kind++ {
 		if kind.String() == h.Kind {
 			change.Kind = kind

@@ -21,15 +21,15 @@ type Comparison struct {
 
 // Compare reads two versions of a node, as [Version] does, and compares their data.
 func Compare(ctx context.Context, c Client, path string, from, to int32) (Comparison, error) {
-	return compare(path, func(side int) (Change, error) { return Version(ctx, c, path, []int32{from, to}[side]) })
+	return compare(path, false, func(side int) (Change, error) { return Version(ctx, c, path, []int32{from, to}[side]) })
 }
 
 // CompareAt is [Compare] for the changes with two values of [Change.Number].
 func CompareAt(ctx context.Context, c Client, path string, from, to int) (Comparison, error) {
-	return compare(path, func(side int) (Change, error) { return VersionAt(ctx, c, path, sdk.AnyVersion, []int{from, to}[side]) })
+	return compare(path, true, func(side int) (Change, error) { return VersionAt(ctx, c, path, sdk.AnyVersion, []int{from, to}[side]) })
 }
 
-func compare(path string, read func(side int) (Change, error)) (Comparison, error) {
+func compare(path string, byNumber bool, read func(side int) (Change, error)) (Comparison, error) {
 	a, err := read(0)
 	if err != nil {
 		return Comparison{}, err
@@ -40,8 +40,13 @@ func compare(path string, read func(side int) (Change, error)) (Comparison, erro
 	}
 	result := Comparison{From: a, To: b, Equal: bytes.Equal(a.Data, b.Data), Text: isText(a.Data) && isText(b.Data)}
 	if result.Text {
-		label := func(version int32) string { return fmt.Sprintf("%s version %d", path, version) }
-		result.Diff = string(diff.Diff(label(a.Version), a.Data, label(b.Version), b.Data))
+		label := func(c Change) string {
+			if byNumber {
+				return fmt.Sprintf("%s number %d", path, c.Number)
+			}
+			return fmt.Sprintf("%s version %d", path, c.Version)
+		}
+		result.Diff = string(diff.Diff(label(a), a.Data, label(b), b.Data))
 	}
 	return result, nil
 }

@@ -38,9 +38,10 @@ func (r ChangedRequest) describe() (operation, details string) {
 // ChangedReply lists all nodes that a ChangedRequest asks for, or has an error. It leaves out ephemeral nodes, and nodes
 // that were only there in between.
 type ChangedReply struct {
-	Error string `json:"error,omitempty"`
+	Error  string `json:"error,omitempty"`
+	Denied bool   `json:"denied,omitempty"` // the error is a missing permission
 
-	After int64         `json:"after"` // the point as a zxid
+	After int64         `json:"after"` // the point as a zxid; with Transactions, where the change log begins
 	Until int64         `json:"until"` // the last transaction that the reply covers
 	Nodes []ChangedNode `json:"nodes"` // sorted by path
 

@@ -117,6 +117,8 @@ const (
 
 	AnonymousKeys Feature = 8 // an ACL entry for etcd's clients lets no client without a login change a key
 
+	DeletedKinds Feature = 8 // the history keeps the kind, the lease and the counter of a deleted node
+
 	SharedACLs Feature = 8 // a block of the change log on disk has each ACL once
 
 	RuleReads Feature = 8 // a rule reads other nodes in its format and its parameters after the write, and loops over optional values

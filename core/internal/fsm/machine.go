@@ -71,6 +71,7 @@ func (m *Machine) adoptLevel() {
 	m.history.Discreet = m.Level.Has(feature.SecretNames)
 	m.history.TrimsAged = m.Level.Has(feature.QuietAging)
 	m.history.KeepsACLs = m.Level.Has(feature.DeletedACLs)
+	m.history.KeepsKinds = m.Level.Has(feature.DeletedKinds)
 	m.adoptOwners()
 	accounts.SetLevel(m.Accounts, m.Level)
 	accounts.GuessFloors(m.Accounts, m.Tree, m.Level.Has(feature.TeamKeys))

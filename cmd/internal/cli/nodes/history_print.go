@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/rollback"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk/history"
 )
@@ -29,12 +30,15 @@ func printChanges(out io.Writer, changes []history.Change) error {
 }
 
 // printTransactions writes a table with a row for each change of a node.
-func printTransactions(out *cli.Output, listed core.ChangedReply) error {
+func printTransactions(out *cli.Output, listed rollback.Listing) error {
 	if listed.Hidden {
 		out.Notef("warning: changes that this login may not read are left out")
 	}
 	if listed.More {
 		out.Notef("note: --before %s lists earlier transactions", formatZxid(listed.Transactions[0].Zxid))
+	}
+	if listed.Truncated {
+		out.Notef("note: the change log of this member does not reach back to the subtree's first transactions")
 	}
 	if out.JSON {
 		return out.PrintJSON(append([]core.ChangedTransaction{}, listed.Transactions...))

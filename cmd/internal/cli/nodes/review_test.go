@@ -90,6 +90,52 @@ func TestPlanCoversItsSourceAndNewNodes(t *testing.T) {
 	})
 }
 
+func TestPlanCoversTheACLThatNewNodesInherit(t *testing.T) {
+	for _, line := range []string{"import DIR/secrets /vault", "import DIR/secrets /vault/new", "cp -r /secrets /vault", "import DIR/export"} {
+		withCheckout(t, func(c checkout) {
+			const ann = " --auth ann:secret"
+			c.files("secrets/key", "hunter2", "export", "- {path: /vault/key, data: hunter2}")
+			c.run("import DIR/secrets /secrets", 0, "2 created")
+			c.run("create /vault --acl auth::cdrwa,world:anyone:a"+ann, 0, "<nil>")
+			open := func(int) {
+				_, err := c.other.SetACL(c.Context(), "/vault", sdk.OpenACL(), sdk.AnyVersion)
+				c.check(err)
+			}
+			apply := c.reviewed(line + ann)
+			if strings.Contains(line, "export") { // its creates name the ACL, so a later change cannot open them
+				open(0)
+			} else {
+				c.before(sdk.OpMulti, open)
+			}
+			c.run(apply, 1, "an ACL differs")
+			c.nodes("/vault/key", "absent", "/vault/new", "absent")
+		})
+	}
+}
+
+func TestRevertRestoresKindsAndCountersButNoLeasedNode(t *testing.T) {
+	for _, others := range []int{0, 70} { // the server condenses the deletes of a large transaction
+		withCheckout(t, func(c checkout) {
+			c.keepHistory("/c")
+			c.fill("/c")
+			for i := range others {
+				c.create(fmt.Sprint("/c/z", i), "", sdk.ModePersistent)
+			}
+			want := c.export("/c")
+			granted, err := c.other.Do(c.Context(), sdk.Op{Kind: sdk.OpGrantLease, TTL: 60_000})
+			c.check(err)
+			_, err = c.other.Do(c.Context(), sdk.Op{Kind: sdk.OpPut, Path: "/c/lock", Data: []byte("held"), Lease: granted.Attributes.Lease})
+			c.check(err)
+			want = strings.Replace(want, "- path: ROOT\n", fmt.Sprintf("- path: ROOT\n  sequence: %d\n", others+7), 1)
+			c.run("delete -r /c", 0, "<nil>")
+			c.run("rollback /c --revert "+c.lastTransaction(), 0, "had a lease or have expired: 1, such as /c/lock")
+			if got := c.export("/c"); got != want {
+				t.Errorf("got:\n%s\nwant:\n%s", got, want)
+			}
+		})
+	}
+}
+
 func TestRevertKeepsLaterChangesOfOtherNodes(t *testing.T) {
 	withCheckout(t, func(c checkout) {
 		c.keepHistory("/c")
@@ -124,10 +170,10 @@ func TestRevertKeepsLaterChangesOfOtherNodes(t *testing.T) {
 
 func TestRevertRefusesEveryLaterChangeOfItsNodes(t *testing.T) {
 	for node, later := range map[string]func(c checkout){
-		"/c/set":       func(c checkout) { c.remove("/c/set") },
-		"/c/added":     func(c checkout) { c.create("/c/added/child", "", sdk.ModePersistent) },
-		"/c/d/deleted": func(c checkout) { c.create("/c/d/deleted", "other", sdk.ModePersistent) },
-		"/c/d":         func(c checkout) { c.remove("/c/d/kept", "/c/d") },
+		"/c/set":         func(c checkout) { c.remove("/c/set") },
+		"/c/added/child": func(c checkout) { c.create("/c/added/child", "", sdk.ModePersistent) },
+		"/c/d/deleted":   func(c checkout) { c.create("/c/d/deleted", "other", sdk.ModePersistent) },
+		"/c/d":           func(c checkout) { c.remove("/c/d/kept", "/c/d") },
 	} {
 		withCheckout(t, func(c checkout) {
 			c.keepHistory("/c")
@@ -201,7 +247,7 @@ func TestSplitCopiesADeepSubtree(t *testing.T) {
 		path := ""
 		for range 400 {
 			path += "/level"
-			c.create("/a"+path, strings.Repeat("x", 4<<10), sdk.ModePersistent)
+			c.create("/a"+path, strings.Repeat("x", 15_000), sdk.ModePersistent)
 		}
 		c.run("cp -r /a /b", 1, "--split allows")
 		c.run("cp -r /a /b --split --names-only", 0, "dry run: 401 created")

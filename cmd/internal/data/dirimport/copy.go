@@ -12,7 +12,6 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // Copy describes a subtree as the source of an import.
@@ -261,14 +260,7 @@ func (im *Import) planDelete(ctx context.Context, plan *Plan, zxid int64) error 
 		return fmt.Errorf("%w, at %s", ErrChangedMeanwhile, s.Root)
 	}
 	ops := []sdk.Op{{Kind: sdk.OpCheckZxid, Path: s.Root, Zxid: s.Nodes[0].Stat.Mzxid}, {Kind: sdk.OpCheckBelow, Path: s.Root, Zxid: zxid}}
-	// A change of an ACL leaves no zxid in the node. Only Keeper's checkStat notices it, and reading the flags turns that on.
-	var flags []byte
-	_ = timeout.Step(ctx, func(ctx context.Context) (err error) { // without flags, the user gets the warning below
-		flags, _, err = im.Client.Get(ctx, wire.KeeperFlagsPath)
-		return err
-	})
-	const checkStatFlag = 0x80 >> 6
-	if len(flags) == 0 || flags[0]&checkStatFlag == 0 {
+	if !im.checksStats(ctx) {
 		plan.Notices = append(plan.Notices, "this cluster cannot check that no ACL changes during the move")
 	} else {
 		for i, n := range s.Nodes {

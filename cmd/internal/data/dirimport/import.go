@@ -112,7 +112,7 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 		err = plan.readers.Refusal(im.Copy.AllowNewReaders, protection.AllowFlag)
 	}
 	if err == nil {
-		err = im.review(plan, top)
+		err = im.review(ctx, plan, top)
 		plan.Zxid = max(plan.Zxid, zxid)
 	}
 	if err != nil || len(plan.Changes) == 0 {
@@ -128,35 +128,7 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 	if strict && top.live != nil {
 		guards = []sdk.Op{{Kind: sdk.OpCheckBelow, Path: im.Root, Zxid: zxid}}
 	}
-	return plan, im.apply(ctx, plan, transaction{guards: guards, changes: plan.Changes})
-}
-
-// review gives a plan its ID, and fails unless that is the reviewed ID. The guards of the transaction then fail if a node
-// changes after this comparison. top is nil in a rewrite.
-func (im *Import) review(plan *Plan, top *pair) error {
-	r := subtree.NewReview()
-	for _, c := range plan.Changes {
-		r.AddWrite(c.Do, c.node.live, c.ops())
-		if top == nil {
-			r.AddRead(c.Path, c.node.live)
-		}
-	}
-	if top != nil {
-		top.addReads(r)
-	}
-	plan.Zxid = r.Zxid()
-	if cp := im.Copy; cp != nil && cp.Client == nil {
-		for i, n := range cp.snapshot.Nodes {
-			r.AddRead(cp.snapshot.Paths[i], n)
-		}
-	}
-	if im.Reviewed != "" {
-		if err := r.Check(im.Reviewed); err != nil {
-			return err
-		}
-	}
-	plan.ID = r.ID()
-	return nil
+	return plan, im.apply(ctx, plan, transaction{guards: append(guards, plan.aclChecks...), changes: plan.Changes})
 }
 
 // apply writes a plan, or only validates it in a dry run.

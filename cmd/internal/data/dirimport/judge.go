@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/batching"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // sender writes or validates a transaction. With an error, it returns the change that has caused it, or nil.
@@ -132,7 +133,8 @@ func (im *Import) judge(ctx context.Context, plan *Plan, whole transaction) (spl
 	}
 	tryPart := func(t transaction) (*Change, error) {
 		c, err := im.send(ctx, t, true)
-		if errors.Is(err, ErrChangedMeanwhile) { // the part may need an earlier part
+		lacksParents := errors.Is(err, sdk.CodeTooLarge) && len(t.changes) == 1 && t.changes[0].parent != nil
+		if lacksParents || errors.Is(err, ErrChangedMeanwhile) { // the part may need an earlier part
 			return nil, nil
 		}
 		return c, err

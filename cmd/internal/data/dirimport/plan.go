@@ -33,6 +33,7 @@ type Plan struct {
 	Notices []string `json:"warnings,omitempty"` // about the nodes of a copy
 
 	readers    protection.Readers   // that the data of a copy gains
+	aclChecks  []sdk.Op             // fail if an ACL that new nodes inherit is not the reviewed ACL
 	acls       map[string][]sdk.ACL // that the nodes have after a copy
 	otherKinds []string             // nodes whose kinds differ from those of their originals
 	clears     bool                 // a copy also clears the data of a node whose original is only a parent

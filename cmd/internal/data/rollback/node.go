@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/history"
@@ -20,7 +21,8 @@ type node struct {
 	old  history.Change // has the data at the point, unless the node was added
 	left history.Change // the last change that a revert undoes
 
-	aclZxid int64 // of the last change of its ACL, or 0
+	deleted *sdk.Attributes // at its first delete after the point, or nil
+	aclZxid int64           // of the last change of its ACL, or 0
 }
 
 func (r *Rollback) read(ctx context.Context, changed core.ChangedNode) (n *node, err error) {
@@ -44,6 +46,9 @@ func (n *node) readHistory(ctx context.Context, c history.Client, until int64) e
 		return err
 	}
 	for _, c := range changes {
+		if c.Kind == sdk.Deleted && c.Zxid >= n.First && n.deleted == nil {
+			n.deleted = &c.Attributes
+		}
 		if c.Kind == sdk.ACLChanged {
 			n.aclZxid = c.Zxid
 		} else if c.Zxid >= n.First && c.Zxid <= until {
@@ -111,7 +116,7 @@ func (r *Rollback) choose(ctx context.Context, nodes []*node) error {
 			continue
 		case n.Added && n.live.Stat.NumChildren > deletedBelow[n.Path]:
 			if r.Until != 0 && len(n.live.Data) > 0 && string(n.live.Data) != "{}" { // its data would stay
-				r.later = append(r.later, n.Path)
+				r.later = append(r.later, r.laterChild(ctx, n.Path, nodes))
 			}
 			r.Spared = append(r.Spared, n.Path)
 			continue
@@ -120,7 +125,7 @@ func (r *Rollback) choose(ctx context.Context, nodes []*node) error {
 			r.lostACLs[n.Path] = n.aclZxid
 		case n.isRestored():
 			continue
-		case n.live == nil && n.Expired && !createdBelow[n.Path]:
+		case n.live == nil && (n.Expired || n.deleted != nil && n.deleted.Lease != 0) && !createdBelow[n.Path]:
 			expired = append(expired, n.Path)
 			continue
 		case n.live == nil:
@@ -132,7 +137,7 @@ func (r *Rollback) choose(ctx context.Context, nodes []*node) error {
 		r.warn("nodes that stay, because they are ephemeral, or have ephemeral or later nodes below them: %d, such as %s", len(r.Spared), r.Spared[0])
 	}
 	if len(expired) > 0 {
-		r.warn("nodes that are not restored, because they have expired: %d, such as %s", len(expired), expired[0])
+		r.warn("nodes that are not restored, because they had a lease or have expired: %d, such as %s", len(expired), expired[0])
 	}
 	slices.Reverse(chosen)
 	return r.protect(ctx, chosen)
@@ -153,8 +158,16 @@ func (r *Rollback) protect(ctx context.Context, nodes []*node) error {
 	if err != nil {
 		return err
 	}
+	acls := make(map[string][]sdk.ACL) // of new nodes, as far as they are known
 	for i, n := range nodes {
-		r.Targets = append(r.Targets, dirimport.Target{Path: n.Path, Live: n.live, Delete: n.Added, Data: n.old.Data, ACL: protections[i].ACL})
+		t := dirimport.Target{Path: n.Path, Live: n.live, Delete: n.Added, Data: n.old.Data, ACL: protections[i].ACL}
+		if n.live == nil && n.deleted != nil {
+			t.Attributes = *n.deleted
+			if err := r.inheritACL(ctx, &t, acls); err != nil {
+				return err
+			}
+		}
+		r.Targets = append(r.Targets, t)
 		if protections[i].NewReaders {
 			r.Exposed = append(r.Exposed, fmt.Sprintf("%s now has readers that could not read version %d", n.Path, n.Version))
 		}
@@ -163,4 +176,35 @@ func (r *Rollback) protect(ctx context.Context, nodes []*node) error {
 		}
 	}
 	return nil
+}
+
+// inheritACL names the parent's ACL for a container or a node with a time to live, because only a put inherits by itself.
+func (r *Rollback) inheritACL(ctx context.Context, t *dirimport.Target, acls map[string][]sdk.ACL) (err error) {
+	parent, _ := sdk.SplitPath(t.Path)
+	if t.ACL == nil && (t.TTL > 0 || t.Container) {
+		if acls[parent] == nil {
+			err = timeout.Step(ctx, func(ctx context.Context) (err error) {
+				acls[parent], err = sdk.InheritedACL(ctx, r.client, t.Path)
+				return err
+			})
+		}
+		t.ACL = acls[parent]
+	}
+	acls[t.Path] = t.ACL
+	if t.ACL == nil {
+		acls[t.Path] = acls[parent]
+	}
+	return err
+}
+
+// laterChild returns a child of a node that is not among the nodes of a revert, or else the node.
+func (r *Rollback) laterChild(ctx context.Context, path string, nodes []*node) string {
+	names, _, _ := r.client.Children(ctx, path)
+	for _, name := range names {
+		child := sdk.JoinPath(path, name)
+		if _, own := slices.BinarySearchFunc(nodes, child, func(n *node, path string) int { return subtree.ComparePaths(n.Path, path) }); !own {
+			return child
+		}
+	}
+	return path
 }

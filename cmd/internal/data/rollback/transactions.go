@@ -19,6 +19,18 @@ import (
 // MaxListed is the highest limit of [Transactions].
 const MaxListed = core.MaxListed
 
+// deniedError has the server's words for a missing permission.
+type deniedError string
+
+func (e deniedError) Error() string { return string(e) }
+func (deniedError) Unwrap() error   { return sdk.CodeNoAuth }
+
+// Listing holds the last transactions of a subtree.
+type Listing struct {
+	core.ChangedReply
+	Truncated bool // the subtree is older than the change log, whose first transactions the listing has
+}
+
 // askChanged searches the member's change log. Parents come first in the nodes of the reply.
 func askChanged(ctx context.Context, c dirimport.Session, request core.ChangedRequest) (reply core.ChangedReply, err error) {
 	if request.Until != 0 && request.After >= request.Until {
@@ -38,6 +50,8 @@ func askChanged(ctx context.Context, c dirimport.Session, request core.ChangedRe
 	}
 	switch {
 	case err != nil:
+	case reply.Denied:
+		err = deniedError(reply.Error)
 	case reply.Error != "":
 		err = errors.New(reply.Error)
 	case request.Until != 0 && reply.Until != request.Until:
@@ -52,19 +66,25 @@ func askChanged(ctx context.Context, c dirimport.Session, request core.ChangedRe
 
 // Transactions lists the last transactions of a subtree up to a zxid, or up to the present for 0. The history supplies the
 // writers, so a transaction has none if the history has dropped its changes.
-func Transactions(ctx context.Context, c dirimport.Session, root string, until int64, limit int) (core.ChangedReply, error) {
+func Transactions(ctx context.Context, c dirimport.Session, root string, until int64, limit int) (reply Listing, err error) {
 	defer timeout.Pause(ctx)()
 	if _, err := dirimport.Open(ctx, c, nil); err != nil {
-		return core.ChangedReply{}, err
+		return reply, err
 	}
-	reply, err := askChanged(ctx, c, core.ChangedRequest{Path: root, Until: until, Transactions: limit})
+	reply.ChangedReply, err = askChanged(ctx, c, core.ChangedRequest{Path: root, Until: until, Transactions: limit})
 	if err != nil {
 		return reply, err
 	}
-	if len(reply.Transactions) == 0 {
-		if _, exists, err := c.Exists(ctx, root); err == nil && !exists {
-			return reply, fmt.Errorf("%s: %w", root, sdk.CodeNoNode)
+	err = timeout.Step(ctx, func(ctx context.Context) error {
+		stat, exists, err := c.Exists(ctx, root)
+		if err == nil && !exists && len(reply.Transactions) == 0 {
+			err = fmt.Errorf("%s: %w", root, sdk.CodeNoNode)
 		}
+		reply.Truncated = exists && !reply.More && stat.Czxid <= reply.After
+		return err
+	})
+	if err != nil {
+		return reply, err
 	}
 	const triedNodes = 3
 	writers, isRead := make(map[int64][]string), make(map[string]bool)

@@ -49,6 +49,9 @@ func (p *Plan) Review() *Review {
 	for _, s := range p.Steps {
 		live := s.node.live
 		r.AddRead(s.Path, live)
+		if parent := s.node.parent; s.Do == "create" && parent != nil && parent.live != nil {
+			r.AddParent(parent.live.Stat)
+		}
 		if s.Do == "counter" {
 			live = nil
 		}

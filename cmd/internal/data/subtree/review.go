@@ -46,6 +46,11 @@ func (r *Review) AddWrite(do string, replaced *Live, ops []sdk.Op) {
 	}
 }
 
+// AddParent notes the node whose ACL a new node inherits.
+func (r *Review) AddParent(stat sdk.Stat) {
+	fmt.Fprintln(r.sum, "below", stat.Czxid, stat.Ctime, stat.Aversion)
+}
+
 // Zxid returns the zxid of the last change of the nodes that the plan has read.
 func (r *Review) Zxid() int64 { return r.zxid }
 

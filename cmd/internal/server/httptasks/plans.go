@@ -49,7 +49,7 @@ func (Subtrees) Revert(ctx context.Context, c http.Caller, wanted *http.Revertin
 // Transactions implements http.Subtrees.
 func (Subtrees) Transactions(ctx context.Context, c http.Caller, path string, until int64, limit int) (*http.Transactions, error) {
 	reply, err := rollback.Transactions(ctx, &session{caller: c}, path, until, limit)
-	listed := &http.Transactions{Transactions: []http.Transaction{}, More: reply.More, Hidden: reply.Hidden}
+	listed := &http.Transactions{Transactions: []http.Transaction{}, More: reply.More, Truncated: reply.Truncated, Hidden: reply.Hidden}
 	for _, t := range reply.Transactions {
 		changes := make([]http.NodeChange, len(t.Changes))
 		for i, change := range t.Changes {
