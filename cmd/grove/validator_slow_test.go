@@ -59,7 +59,7 @@ var agreements = []agreement{
 		file:  `{"type":"integer","x-kubernetes-validations":[{"rule":"self == oldSelf.orValue(0) + 1","optionalOldSelf":true}]}`,
 		legal: []string{"create a 1", "set a 2"}, undecided: 1, illegal: "set a 7", reason: "must satisfy"},
 	{name: "weak", flags: "--format | yaml | --schema | FILE", file: `{"type":"integer","x-kubernetes-validations":[{"rule":"self.nothing()"}]}`,
-		legal: []string{"create a 1"}, illegal: "set a x", reason: "want integer", shows: true, warning: "must do without"},
+		reason: "undeclared reference"},
 	{name: "params", flags: "--params | DIR | --cel | new <= params",
 		legal: []string{"create a 3"}, illegal: "set a 4", reason: "must satisfy", shows: true},
 	{name: "fuel", flags: "--cel | new < 5", keys: "fuel=200000000", reason: "the rule of a space can have"},
