@@ -470,7 +470,7 @@ func TestNewStreamOfAQuietTeamHasItsChangesBetweenThoseOfABusyTeam(t *testing.T)
 		o.setStream("ben")
 		worker := declare(t, o.connect("ben"), "worker")
 		o.write("/blue/c", "1")
-		takes(t, worker, "created.blue=", "created.blue.a=1", "created.blue.b=1", "created.blue.c=1")
+		takes(t, worker, "created.blue=", "created.blue.a=1", "created.blue.b=1", "progress=", "created.blue.c=1")
 	})
 }
 
@@ -862,12 +862,14 @@ func TestDamagedMessagesOfTwoTeamsGiveBothAGap(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		dir, spaces := t.TempDir(), map[string]string{"ann": "red", "ben": "blue"}
 		o := openTeams(t, map[string]any{"store_dir": dir, "listen": nats.ReserveAddress(t)})
-		var blocks []string // a stream that does not begin at 1 skips its first block
+		var blocks []string
 		for account, space := range spaces {
-			blocks = append(blocks, filepath.Join(dir, fmt.Sprint("jetstream/grove-home-", o.setStream(account).ID), "streams/GROVE/msgs/2.blk"))
+			pattern := filepath.Join(dir, fmt.Sprint("jetstream/grove-home-", o.setStream(account).ID), "streams/GROVE/msgs/*.blk")
 			o.write("/"+space+"/a", "the value")
 			o.write("/"+space+"/b", "end")
 			keepsValues(t, o.connect(account), "the value", "end")
+			files, _ := filepath.Glob(pattern) // fails only for a wrong pattern
+			blocks = append(blocks, files[len(files)-1])
 			declare(t, o.connect(account), "worker", "grove.gap", "grove.created."+space+".a") // not while the gap is noted: see INTERNALS.md
 		}
 		ann := o.connect("ann")

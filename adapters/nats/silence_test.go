@@ -1,6 +1,7 @@
 package nats_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
@@ -152,5 +155,53 @@ func TestConsumerStartsAtItsTimeInANewStream(t *testing.T) {
 		if _, err := startAt("ann", 3); err == nil {
 			t.Error("a consumer accepts another start time, and keeps its start")
 		}
+	})
+}
+
+// The fill reads with the rights of its start. So it must begin again when they change.
+func TestFillKeepsNoValueOfALostPath(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		o.write("/red/kept", "kept")
+		o.write("/red/lost", "lost")
+		o.adapter.stop()
+		member := &slowMember{Node: o.node, resume: make(chan struct{})}
+		o.serveAs(member, t.TempDir())
+		member.pauses.Store(true)
+		o.setStream("ann", "/red")
+		time.Sleep(time.Minute)
+		o.setStream("ann", "/red/kept")
+		close(member.resume)
+		keepsValues(t, o.connect("ann"), "kept")
+	})
+}
+
+// forgetfulMember cannot tell who may read the changes up to a zxid, although its change log has them.
+type forgetfulMember struct {
+	*core.Node
+	until int64
+}
+
+func (m forgetfulMember) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+	if want.From < m.until {
+		return nil, &sdk.CompactedError{Floor: m.until}
+	}
+	return m.Node.FollowAs(ctx, who, want)
+}
+
+func TestNewStreamGetsASnapshotInPlaceOfChangesWithUnknownReaders(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		o.write("/red/a", "1")
+		status, err := o.node.Status(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.adapter.stop()
+		o.serveAs(forgetfulMember{o.node, status.Last}, t.TempDir())
+		o.setStream("ann", "/red")
+		worker := declare(t, o.connect("ann"), "worker", "grove.gap", "grove.*.red.a")
+		o.write("/red/a", "2")
+		takes(t, worker, "gap=", "gap=", "snapshot.red.a=1", "changed.red.a=2")
 	})
 }

@@ -5,6 +5,7 @@
 //
 //   - It opens each stream account at its server (keeper.go).
 //   - On the leader of the NATS cluster it creates and deletes the streams, and gives them their replicas (reconciler.go).
+//     Package backlog fills a new stream (fill.go).
 //   - It runs package publisher for each stream that its server leads (feeder.go).
 //   - When a stream may read less or more than before, it has package rights purge it or give it a gap.
 //   - Before a stream reads more, it has the members disconnect the logins that have lost that stream (widened.go).

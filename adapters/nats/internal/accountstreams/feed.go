@@ -12,15 +12,14 @@ import (
 // streamFeed is the feed of a stream's publisher.
 type streamFeed struct {
 	*fanout.Feed
-	from, last int64         // the zxids of the changes that the stream has lacked at first
-	passed     *atomic.Int64 // the percentage of those zxids after which the publisher has asked for more
-	earlier    int64         // the percentage that the publisher's earlier feeds have passed
+	last   int64         // the zxid of the last change that the stream has lacked at first
+	passed *atomic.Int64 // is complete once the publisher has asked for later changes
 }
 
 // openFeed returns a feed of host that sleeps while nothing changes that some rights may read. The change log ends at the
 // zxid last.
 func (r *run) openFeed(ctx context.Context, host sdk.Host, want sdk.Following, rights sdk.Rights, last int64, passed *atomic.Int64) (sdk.Feed, error) {
-	roots, from := spaces.Readable(rights), want.From
+	roots := spaces.Readable(rights)
 	want.Backpressure = false // a reader must not slow down the writes of others
 	open := func(_ context.Context, after int64) (sdk.Feed, error) {
 		want.From = after
@@ -32,15 +31,13 @@ func (r *run) openFeed(ctx context.Context, host sdk.Host, want sdk.Following, r
 	if err != nil {
 		return nil, err
 	}
-	return streamFeed{feed, from, last, passed, min(passed.Load(), complete-1)}, nil
+	return streamFeed{feed, last, passed}, nil
 }
 
 // Next implements sdk.Feed.
 func (f streamFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
-	percent := int64(complete)
-	if f.Position() < f.last {
-		percent = f.earlier + (f.Position()-f.from)*(complete-f.earlier)/(f.last-f.from)
+	if f.Position() >= f.last {
+		f.passed.Store(complete)
 	}
-	f.passed.Store(percent)
 	return f.Feed.Next(ctx, dst)
 }

@@ -27,7 +27,7 @@ import (
 var (
 	errScopeChanged = errors.New("the stream may read other nodes now")
 	errBehind       = errors.New("this member has not caught up with the stream yet")
-	errIncomplete   = errors.New("its move into the NATS cluster is unfinished")
+	errIncomplete   = errors.New("its fill or its move into the NATS cluster is unfinished")
 )
 
 // feeder publishes to the stream of one account while this member leads it. One goroutine uses it.
@@ -50,6 +50,10 @@ func (f *feeder) keepFeeding(ctx context.Context) {
 		stored, err := f.attempt(ctx)
 		if ctx.Err() != nil {
 			return
+		}
+		if (errors.Is(err, errIncomplete) || errors.Is(err, jetstream.ErrStreamNotFound)) && f.awaitFill(ctx) {
+			delay = jsapi.MinRetryDelay / 2
+			continue
 		}
 		if failed := f.judge(stored, err); !failed {
 			delay = jsapi.MinRetryDelay
@@ -79,21 +83,7 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	// The server forgets the reader of a plugin that has checked many logins since its last list.
-	record, err := sdk.Complete(f.Host).AwaitStreams(ctx, 0)
-	if err != nil {
-		return 0, err
-	}
-	paths, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, 0)
-	if err != nil {
-		return 0, err
-	}
-	err = f.fenceIfWidened(ctx, rights.Stored(target.Stream.CachedInfo().Config))
-	if err != nil {
-		return 0, err
-	}
-	now := rights.OfAccount(record, f.account.ID, paths)
-	err = f.checkHistory(ctx, now) // the paths can be newer than the record
+	now, err := f.readRights(ctx, rights.Stored(target.Stream.CachedInfo().Config))
 	if err != nil {
 		return 0, err
 	}
@@ -123,6 +113,31 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	within, stopWatching := f.untilOtherScope(ctx, now)
 	defer stopWatching()
 	return f.publish(within, target, now, status.Last)
+}
+
+// readRights returns what the stream may read now. Stored is the version of the rights that it has had so far.
+func (f *feeder) readRights(ctx context.Context, stored rights.Version) (now rights.Record, err error) {
+	// The server forgets the reader of a plugin that has checked many logins since its last list.
+	record, err := sdk.Complete(f.Host).AwaitStreams(ctx, 0)
+	if err != nil {
+		return now, err
+	}
+	paths, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, 0)
+	if err != nil {
+		return now, err
+	}
+	err = f.fenceIfWidened(ctx, stored)
+	if err != nil {
+		return now, err
+	}
+	now = rights.OfAccount(record, f.account.ID, paths)
+	return now, f.checkHistory(ctx, now) // the paths can be newer than the record
+}
+
+// hostWith returns a host that reads as the stream, for as long as the stream has some rights.
+func (f *feeder) hostWith(applied rights.Record) streamHost {
+	asReader := spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil })
+	return streamHost{asReader, spaces.Top(spaces.Readable(applied.Paths)), applied, new(atomic.Uint64), f}
 }
 
 // open returns the stream, unless it is ahead of this member, whose rights would then be out of date.
@@ -169,8 +184,10 @@ func (f *feeder) untilOtherScope(ctx context.Context, applied rights.Record) (_ 
 
 // publish runs the publisher. The stream is ready when it has the changes up to the zxid last.
 func (f *feeder) publish(ctx context.Context, t publisher.Target, applied rights.Record, last int64) (stored int, err error) {
-	paths := applied.Paths
 	var passed atomic.Int64
+	if publisher.IsUsed(t.Stream.CachedInfo()) { // only the changes since its fill are missing
+		passed.Store(complete - 1)
+	}
 	stopAnswering, err := answerReady(f.account, func() int64 {
 		if stats := f.publisher.Stats(); !stats.Idle && stats.Zxid <= last {
 			return min(passed.Load(), complete-1)
@@ -182,17 +199,16 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, applied rights
 	}
 	defer stopAnswering()
 
-	c, top := f.Publisher, spaces.Top(spaces.Readable(paths))
+	c := f.Publisher
 	c.Log, c.Ready, t.Term = f.log, f.endSnapshot, term{ctx, f}
-	asReader := spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil })
-	c.Host, c.GainOf = streamHost{asReader, top, applied, new(atomic.Uint64), f}, rights.GainOf
+	c.Host, c.GainOf = f.hostWith(applied), rights.GainOf
 	c.WasCut = func() bool { return f.WasCut(f.account.Name) }
 	c.Login = &publisher.Login{
 		Erase: func(ctx context.Context, from jetstream.Stream, path string) error {
 			return eraser.Erase(ctx, from, f.Stream.Prefix, path, math.MaxInt64)
 		},
 		Follow: func(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-			return f.openFeed(ctx, c.Host, want, paths, last, &passed)
+			return f.openFeed(ctx, c.Host, want, applied.Paths, last, &passed)
 		},
 	}
 	return f.publisher.RunStream(ctx, c, t)

@@ -65,6 +65,8 @@ type run struct {
 	snapshots *semaphore.Weighted
 	faults    faults
 	missing   missing.Responder
+
+	fillSubjects *semaphore.Weighted // see backlog.Account
 }
 
 // record is one reading of the list of streams.
@@ -75,7 +77,7 @@ type record struct {
 
 // Start keeps the streams until ctx ends or stop is called. The server must have the whole shared stream.
 func (k *Keeper) Start(ctx context.Context, c Config) (stop func()) {
-	r := &run{Config: c, snapshots: semaphore.NewWeighted(maxSnapshots)}
+	r := &run{Config: c, snapshots: semaphore.NewWeighted(maxSnapshots), fillSubjects: semaphore.NewWeighted(c.Publisher.Subjects.Limit())}
 	r.faults = faults{timeout: c.FaultTimeout, log: c.Log, open: map[faultKey]fault{}}
 	r.missing = missing.Responder{Server: c.Server, Stream: c.Stream.Name, Log: c.Log}
 	r.record.Store(&record{outdated: make(chan struct{})})
@@ -219,7 +221,8 @@ func (r *record) await(ctx context.Context, interval time.Duration) {
 	}
 }
 
-// lookUp returns the complete stream of an account. A new leader drops the requests of its first moment, so it asks twice.
+// lookUp returns the stream of an account, with errIncomplete unless it is complete. A new leader drops the requests of its
+// first moment, so it asks twice.
 func (r *run) lookUp(ctx context.Context, account *embedded.StreamAccount) (stream jetstream.Stream, err error) {
 	for _, timeout := range []time.Duration{2 * leaderInterval, jsapi.RequestTimeout} {
 		asking, cancel := context.WithTimeout(ctx, timeout)
@@ -230,7 +233,7 @@ func (r *run) lookUp(ctx context.Context, account *embedded.StreamAccount) (stre
 		}
 	}
 	if err == nil && !restore.Complete(stream.CachedInfo()) {
-		return nil, errIncomplete
+		return stream, errIncomplete
 	}
 	return stream, err
 }

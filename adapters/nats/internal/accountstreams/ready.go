@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/backlog"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 
 	"github.com/nats-io/nats.go"
@@ -74,6 +75,6 @@ func hasConsumers(s *embedded.Server, account *embedded.StreamAccount) bool {
 	if s.IsResting() || s.Diversion().IsOn() && !s.StreamAccounts().Moved.Load() { // the stream may be on its way into the NATS cluster
 		return false
 	}
-	streams, _ := embedded.LocalStreams(s.NATS, account.Name, server.JSzOptions{}) // without JetStream there are none
-	return len(streams) > 0 && streams[0].State.Consumers > 0
+	streams, _ := embedded.LocalStreams(s.NATS, account.Name, server.JSzOptions{Config: true}) // without JetStream there are none
+	return len(streams) > 0 && streams[0].State.Consumers > 0 && streams[0].Config.Description != backlog.Unfinished
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/backlog"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
@@ -124,14 +125,14 @@ func isListed(all sdk.Streams, account *embedded.StreamAccount) bool {
 	return slices.ContainsFunc(all.List, func(s sdk.Stream) bool { return s.ID == account.ID })
 }
 
-func (s *reconciler) check(ctx context.Context, account *embedded.StreamAccount, g goal, state *checkState) {
-	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+func (s *reconciler) check(life context.Context, account *embedded.StreamAccount, g goal, state *checkState) {
+	ctx, cancel := context.WithTimeout(life, jsapi.RequestTimeout)
 	defer cancel()
 	var err error
 	if g.ended {
 		err = s.remove(ctx, account, g.replicas > 0)
 	} else {
-		err = s.provide(ctx, account, g, state)
+		err = s.provide(ctx, life, account, g, state)
 	}
 	if err != nil {
 		state.well = time.Time{}
@@ -173,14 +174,14 @@ func (s *reconciler) remove(ctx context.Context, account *embedded.StreamAccount
 	return err
 }
 
-// provide creates or updates a stream, and returns an error unless it has all its copies.
-func (s *reconciler) provide(ctx context.Context, account *embedded.StreamAccount, g goal, state *checkState) error {
+// provide creates or updates a stream, and returns an error unless it has all its copies. Only life limits a fill.
+func (s *reconciler) provide(ctx, life context.Context, account *embedded.StreamAccount, g goal, state *checkState) error {
 	stream, err := s.lookUp(ctx, account)
 	if errors.Is(err, errIncomplete) {
-		return s.deleteIncomplete(ctx, account)
+		return s.deleteIncomplete(ctx, account, stream.CachedInfo())
 	} else if errors.Is(err, jetstream.ErrStreamNotFound) {
 		s.expectReaders(account.Name)
-		return s.create(ctx, account, g)
+		return s.create(ctx, life, account, g)
 	} else if err != nil {
 		return err
 	}
@@ -213,10 +214,11 @@ func (s *reconciler) provide(ctx context.Context, account *embedded.StreamAccoun
 	return errors.New("its copies are being changed") // so the next check comes soon
 }
 
-// deleteIncomplete deletes a stream whose move into the NATS cluster no member can finish. It always returns an error,
-// so the next check comes soon.
-func (s *reconciler) deleteIncomplete(ctx context.Context, account *embedded.StreamAccount) error {
-	if s.Cluster != nil && s.Cluster.MayBeMoving(ctx) {
+// deleteIncomplete deletes a stream whose fill or move into the NATS cluster no member can finish. It always returns an
+// error, so the next check comes soon.
+func (s *reconciler) deleteIncomplete(ctx context.Context, account *embedded.StreamAccount, info *jetstream.StreamInfo) error {
+	filling := info.Config.Description == backlog.Unfinished
+	if filling && Filled(ctx, s.Server, account) > 0 || !filling && s.Cluster != nil && s.Cluster.MayBeMoving(ctx) {
 		return errIncomplete
 	}
 	if _, err := s.lookUp(ctx, account); !errors.Is(err, errIncomplete) { // the move may have ended before the roll call
@@ -225,18 +227,17 @@ func (s *reconciler) deleteIncomplete(ctx context.Context, account *embedded.Str
 	if err := account.JetStream.DeleteStream(ctx, s.Stream.Name); err != nil {
 		return fmt.Errorf("%w: delete it: %w", errIncomplete, err)
 	}
-	s.Log.Warn("the stream of an account begins again, because no member finishes its move into the NATS cluster", "stream", account.ID)
+	s.Log.Warn("the stream of an account begins again, because no member finishes its fill or its move into the NATS cluster", "stream", account.ID)
 	return errIncomplete
 }
 
-func (s *reconciler) create(ctx context.Context, account *embedded.StreamAccount, g goal) error {
+func (s *reconciler) create(ctx, life context.Context, account *embedded.StreamAccount, g goal) error {
 	create := func(replicas int) error {
 		config := s.Stream.Config(replicas)
 		config.Description = "the changes of the Grove tree that one account may read, in order"
 		config.MaxBytes, config.MaxConsumers = s.Disk.ShareOf(g.streams, 0, 0), maxConsumers
 		config.FirstSeq = publisher.UnusedAccountSequence() // its readers can come from the shared stream, or from a removed one
-		_, err := account.JetStream.CreateStream(ctx, config)
-		return err
+		return s.fill(life, account, config)
 	}
 	if s.Cluster == nil {
 		return create(1)

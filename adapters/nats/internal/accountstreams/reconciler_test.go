@@ -1,12 +1,14 @@
 package accountstreams
 
 import (
+	"context"
 	"errors"
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 func TestReconcilerReplacesAStreamWhoseMoveNobodyFinishes(t *testing.T) {
@@ -19,7 +21,7 @@ func TestReconcilerReplacesAStreamWhoseMoveNobodyFinishes(t *testing.T) {
 		defer server.Stop()
 		s.Server, s.Log, s.Disk = server, quiet, embedded.Disk{Dir: dir, MaxBytes: 1 << 20}
 		s.Stream = publisher.StreamSpec{Name: "GROVE", Prefix: "grove", MaxBytes: 1 << 20, Owned: true}
-		s.expectReaders = func(string) {}
+		s.Host, s.expectReaders = shortLog{}, func(string) {}
 		account, err := server.StreamAccounts().Open(7)
 		if err != nil {
 			t.Fatal(err)
@@ -30,9 +32,14 @@ func TestReconcilerReplacesAStreamWhoseMoveNobodyFinishes(t *testing.T) {
 			t.Fatal(err)
 		}
 		for round, want := range []error{errIncomplete, nil, nil} {
-			if err := s.provide(t.Context(), account, goal{replicas: 1, streams: 1}, new(checkState)); !errors.Is(err, want) {
+			if err := s.provide(t.Context(), t.Context(), account, goal{replicas: 1, streams: 1}, new(checkState)); !errors.Is(err, want) {
 				t.Fatalf("check %d: %v, want %v", round, err, want)
 			}
 		}
 	})
 }
+
+// shortLog is a host that has lost the beginning of its change log, so a new stream is empty.
+type shortLog struct{ sdk.Host }
+
+func (shortLog) Status(context.Context) (sdk.Status, error) { return sdk.Status{Floor: 1}, nil }

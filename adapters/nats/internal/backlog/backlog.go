@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -21,7 +24,7 @@ const (
 
 // Config says which messages the stream begins with.
 type Config struct {
-	Host   sdk.Host // hides the spaces
+	Host   sdk.Host // shows only what the stream may have
 	Filter publisher.Filter
 	Format message.Format // MaxPayload may be 0, for that of the embedded server
 	Signer message.Signer
@@ -39,6 +42,20 @@ type Config struct {
 
 	// Turn lets a fill pause while a survey runs, because clients wait for that with a timeout. It may be nil.
 	Turn *sync.RWMutex
+
+	Account *Account // nil for the shared stream
+}
+
+// Account has what a fill needs for the stream of an account. No survey describes that stream, so its numbers may begin
+// at any change. Config.Before must be zero.
+type Account struct {
+	Percent atomic.Int64 // gets the progress of the fill, which stays below 100
+
+	// Subjects divides Config.SubjectBytes among the fills that run at the same time.
+	Subjects *semaphore.Weighted
+
+	BeginTimeout time.Duration // see restore.Transfer
+	OnlyGap      bool          // a gap and a snapshot replace all changes
 }
 
 // backlog turns a part of the change log into messages.
@@ -49,6 +66,7 @@ type backlog struct {
 	firstSequence uint64           // 0 means 1
 	opened        time.Time        // no message is newer
 	closings      *eraser.Closings // read up to end or further
+	skips         []skip           // found by the earlier readings of an account's backlog
 }
 
 // place is a point between two transactions of the backlog.
@@ -75,6 +93,9 @@ func open(ctx context.Context, c Config) (*backlog, error) {
 	status, err := catchUp(ctx, c)
 	if err != nil {
 		return nil, fmt.Errorf("wait for zxid %d: %w", c.Until, err)
+	}
+	if c.Account != nil && c.Account.OnlyGap {
+		status.Floor = status.Last
 	}
 	c.Format.MaxPayload = cmp.Or(c.Format.MaxPayload, defaultMaxPayload)
 	b := &backlog{Config: c, floor: status.Floor, end: status.Last, opened: time.Now(), closings: eraser.NewClosings(status.Floor)}
@@ -117,7 +138,7 @@ func (b *backlog) walk(ctx context.Context, from place, sign bool, visit func(*r
 		}
 	}
 	reached := from.zxid
-	err := b.read(ctx, b.following(from.zxid), transactionBatch, func(txn *sdk.Transaction) error {
+	err := b.readSkipping(ctx, from.zxid, func(txn *sdk.Transaction) error {
 		if txn.Zxid > b.Until && (b.Before.IsZero() || txn.Time >= b.Before.UnixMilli()) {
 			return errEnough
 		}
@@ -132,7 +153,9 @@ func (b *backlog) walk(ctx context.Context, from place, sign bool, visit func(*r
 	})
 	// After a long time in which nothing has passed the filter, the change log may soon lose the last message's change.
 	quietSince := time.Unix(0, cmp.Or(r.time, b.timeOf(b.first.Time)))
-	if reached = max(reached, min(b.Until, b.end)); err == nil && reached > r.zxid && b.now().Sub(quietSince) >= publisher.ProgressInterval {
+	reached = max(reached, min(b.Until, b.end))
+	farBack := b.Account != nil && reached-max(r.zxid, b.first.Zxid) > minSkip // the publisher would read all that again
+	if err == nil && reached > r.zxid && (farBack || b.now().Sub(quietSince) >= publisher.ProgressInterval) {
 		err = emit(reached, b.now().UnixMilli(), indexProgress, e.progress(reached, r.sequence+1))
 	}
 	return err

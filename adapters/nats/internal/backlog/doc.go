@@ -1,4 +1,4 @@
-// Package backlog creates the stream from the change log, as if a publisher had written it all along.
+// Package backlog creates a stream from the change log, as if a publisher had written it all along.
 //
 // [Fill] has package publisher build the messages, and stores them through package restore. So they keep the times of their
 // changes, and plain subscribers do not hear them. [Survey] reads the same changes without storing them, and answers
@@ -9,4 +9,6 @@
 //     them.
 //   - If the change log does not begin at zxid 0, the stream begins with a gap, and the snapshot follows the backlog.
 //   - It has at most one progress marker, at its end.
+//
+// The stream of an account is filled in the same way, with a host that reads as that account; see [Account].
 package backlog

@@ -74,7 +74,7 @@ func TestAFullStreamHasTheNewestMessages(t *testing.T) {
 		c.MaxBytes, c.Host = 30_000, &editedHost{Host: c.Host, floor: floor}
 		backlog, err := open(t.Context(), c)
 		check(t, err)
-		from, err := backlog.cut(t.Context())
+		from, _, err := backlog.cut(t.Context())
 		b := startBroker(t, 0)
 		b.fill(c)
 		if info := b.stream().CachedInfo(); err != nil || from.sequence < 150 || info.Config.Metadata["grove.gap"] != "" {

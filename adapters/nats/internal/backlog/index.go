@@ -43,7 +43,7 @@ func Survey(ctx context.Context, c Config) (*Index, error) {
 		c.Turn.Lock()
 		defer c.Turn.Unlock()
 	}
-	x, dropped, subjects := &Index{backlog: b}, 0, b.newSubjectWindow()
+	x, dropped, subjects := &Index{backlog: b}, 0, b.newSubjectWindow(b.start())
 	err = b.walk(ctx, b.start(), false, func(r *record) error {
 		x.entries, x.subjects = withRoom(x.entries, 1), withRoom(x.subjects, len(r.subject))
 		x.entries = append(x.entries, entry{r.zxid, r.time, len(x.subjects), uint32(r.size()), int32(r.index)})

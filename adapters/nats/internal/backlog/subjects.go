@@ -25,8 +25,8 @@ type part struct {
 	cost  int64 // of the subjects that no later part has
 }
 
-func (b *backlog) newSubjectWindow() *subjectWindow {
-	return &subjectWindow{limit: b.SubjectBytes, parts: []*part{{after: b.start()}}, newest: map[uint64]*part{}, seed: maphash.MakeSeed()}
+func (b *backlog) newSubjectWindow(after place) *subjectWindow {
+	return &subjectWindow{limit: b.SubjectBytes, parts: []*part{{after: after}}, newest: map[uint64]*part{}, seed: maphash.MakeSeed()}
 }
 
 // start returns the place before the window.

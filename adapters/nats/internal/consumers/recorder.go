@@ -59,7 +59,8 @@ func (d *Durables) Keep(ctx context.Context, s Recorded, info *jetstream.StreamI
 	if err != nil {
 		return nil, fmt.Errorf("subscribe to changes of consumers: %w", err)
 	}
-	if isRecent(info) && (!publisher.IsUsed(info) || publisher.OwesSnapshot(info)) {
+	justFilled := s.ID != 0 && info.State.Consumers == 0 // the account's clients wait until its publisher runs
+	if isRecent(info) && (justFilled || !publisher.IsUsed(info) || publisher.OwesSnapshot(info)) {
 		_, _ = r.sync(ctx) // run repeats it
 	}
 	ctx, cancel := context.WithCancel(ctx)

@@ -123,19 +123,13 @@ func (r *LoginAccount) Waiting(conn *nats.Conn, handle func(WaitingRequest)) err
 type WaitingRequest struct{ msg *nats.Msg }
 
 // Pass sends the request to the stream account, which answers the client. It refuses a push consumer that no client
-// can hear. Resolve may change a consumer that has a start time.
-func (w WaitingRequest) Pass(conn *nats.Conn, resolve func(*server.ConsumerConfig) error) error {
+// can hear.
+func (w WaitingRequest) Pass(conn *nats.Conn) error {
 	var request server.CreateConsumerRequest
-	malformed := json.Unmarshal(w.msg.Data, &request) != nil // JetStream refuses it
+	_ = json.Unmarshal(w.msg.Data, &request) // JetStream refuses a malformed request
 	if to := request.Config.DeliverSubject; to != "" && !ReachesLoginAccount(to) {
 		return w.Refuse(conn, http.StatusBadRequest, fmt.Sprintf(
 			"an account cannot receive a push consumer on %.100q: choose a deliver subject or an inbox prefix below _INBOX, or use a pull consumer", to))
-	}
-	if c := &request.Config; !malformed && c.DeliverPolicy == server.DeliverByStartTime && c.OptStartTime != nil && c.OptStartSeq == 0 {
-		if err := resolve(c); err != nil {
-			return w.Refuse(conn, http.StatusServiceUnavailable, "find the consumer's start time in the stream: "+err.Error())
-		}
-		w.msg.Data, _ = json.Marshal(request) // cannot fail
 	}
 	subject := toStreamPrefix + strings.TrimPrefix(w.msg.Subject, waitingPrefix)
 	return conn.PublishMsg(&nats.Msg{Subject: subject, Reply: w.msg.Reply, Header: w.msg.Header, Data: w.msg.Data})

@@ -40,9 +40,6 @@ func (m *Message) Bytes() int {
 	return len(m.Subject) + m.headerBytes() + publisherReserve + len(m.Data)
 }
 
-// LeastBytes returns the size of the message without the headers that the publisher adds.
-func (m *Message) LeastBytes() int { return m.Bytes() - publisherReserve }
-
 // IsChange reports whether the message stands for one change of a transaction. Other messages can share a position.
 func (m *Message) IsChange() bool { return m.change }
 

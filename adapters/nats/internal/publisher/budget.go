@@ -32,6 +32,14 @@ func NewSubjectBudget(bytes int64) *SubjectBudget {
 	return &SubjectBudget{each: bytes, total: bytes, shares: map[*subjectShare]bool{}}
 }
 
+// Limit returns the most bytes of one stream, or 0 for no limit. It accepts nil.
+func (b *SubjectBudget) Limit() int64 {
+	if b == nil {
+		return 0
+	}
+	return b.each
+}
+
 // SetTotal sets the bytes of all streams together. It accepts nil.
 func (b *SubjectBudget) SetTotal(bytes int64) {
 	if b == nil {

@@ -35,11 +35,6 @@
 //
 // While the stream rests, [Publisher.RunDirect] serves them without it, and builds only the messages that they subscribe to.
 //
-// # New streams
-//
-// The change log can have far more than the stream of an account keeps. A new stream then begins with a gap, and with
-// just enough changes to fill it (window.go).
-//
 // # Removed messages
 //
 // An operator or Grove itself may purge messages. If they were the last ones, the position goes with them, but the stream

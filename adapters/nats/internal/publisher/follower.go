@@ -32,7 +32,6 @@ type follower struct {
 	lastSent   time.Time
 	doubt      doubt
 	owed       *Target // the stream, if its subscribers are owed a gap (owed.go)
-	ahead      []int64 // for a new stream, the ascending zxids that have messages, and the first that is unknown (window.go)
 	hasSkipped bool    // the last gap of this attempt had no snapshot
 
 	laggards  *laggards // nil without a stream
@@ -66,16 +65,12 @@ func (f *follower) run(ctx context.Context) error {
 			return err
 		}
 		f.audience = nil
-		f.jump()
 		want := f.Filter.Following(f.position.ResumeAfter())
 		want.Details, want.Backpressure = f.Format.Details, true
 		feed, err := f.follow(ctx, want)
 		if err == nil {
 			f.Ready()
 			err = errors.Join(f.publishFeed(ctx, feed), feed.Close())
-		}
-		if err == nil { // the follower has jumped
-			continue
 		}
 		compacted, ok := errors.AsType[*sdk.CompactedError](err)
 		if !ok {
@@ -87,7 +82,7 @@ func (f *follower) run(ctx context.Context) error {
 	}
 }
 
-// publishFeed publishes the transactions of a feed until the feed or the sink fails. It returns nil after a jump.
+// publishFeed publishes the transactions of a feed until the feed or the sink fails.
 func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 	txns := make([]sdk.Transaction, max(f.batch, transactionBatch))
 	for {
@@ -117,9 +112,6 @@ func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 		}
 		if err := f.sink.checkpoint(ctx, f.position); err != nil {
 			return err
-		}
-		if f.jump() {
-			return nil
 		}
 		clear(txns[:n])
 	}

@@ -94,7 +94,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 		if OwesSnapshot(t.Stream.CachedInfo()) {
 			f.owed = &original
 		}
-		n, failure := runPipeline(ctx, f, a, t.Stream.CachedInfo(), removalAt(end, original, c.Filter))
+		n, failure := runPipeline(ctx, f, a, removalAt(end, original, c.Filter))
 		a.close()
 		stored += n
 		duplicate := errors.Is(failure, errDuplicateID)
@@ -111,7 +111,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 
 // runPipeline runs a follower with a new pipeline as its sink, and returns how many messages were stored. It returns only
 // when its last batch is answered.
-func runPipeline(ctx context.Context, f *follower, a *appender, stream *jetstream.StreamInfo, removed removal) (stored int, err error) {
+func runPipeline(ctx context.Context, f *follower, a *appender, removed removal) (stored int, err error) {
 	if err := checkHistory(ctx, f.Host, f.position.Zxid); err != nil {
 		return 0, err
 	}
@@ -119,10 +119,7 @@ func runPipeline(ctx context.Context, f *follower, a *appender, stream *jetstrea
 	defer fail(nil)
 	pipe := newPipeline(a, f.counters, fail)
 	f.sink = pipe
-	err = f.skipSurplus(ctx, stream)
-	if err == nil {
-		err = f.handleRemoval(ctx, removed)
-	}
+	err = f.handleRemoval(ctx, removed)
 	if err == nil && f.owed != nil {
 		err = f.publishOwedGap(ctx, *f.owed)
 	}

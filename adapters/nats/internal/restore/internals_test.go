@@ -19,7 +19,7 @@ func TestServerEndsARestoreAfterItsPatience(t *testing.T) {
 		conn, err := nats.Connect("", nats.InProcessServer(s))
 		check(t, err)
 		defer conn.Close()
-		chunks, err := begin(t.Context(), conn, streamConfig(1))
+		chunks, err := begin(t.Context(), conn, streamConfig(1), answerTimeout)
 		check(t, err)
 		if time.Sleep(serverPatience - time.Millisecond); !s.GlobalAccount().SubscriptionInterest(chunks) {
 			t.Error("the server has given up early")

@@ -21,8 +21,8 @@ const (
 )
 
 // awaitReplicas waits until the replicas have the messages up to the sequence number last. A majority is enough if the
-// others are offline or stuck. It gives up when the replicas have come no closer for copyTimeout.
-func awaitReplicas(ctx context.Context, js jetstream.JetStream, name string, last uint64) error {
+// others are offline or stuck, or with majorityOnly. It gives up when the replicas have come no closer for copyTimeout.
+func awaitReplicas(ctx context.Context, js jetstream.JetStream, name string, last uint64, majorityOnly bool) error {
 	full, lag, moved := map[string]bool{}, uint64(0), time.Now() // full has the servers that are known to have all messages
 	for {
 		info, err := lookUp(ctx, js, name)
@@ -35,7 +35,7 @@ func awaitReplicas(ctx context.Context, js jetstream.JetStream, name string, las
 			known := len(full)
 			full[info.Cluster.Leader] = true
 			missing, worthProbing, behind := examine(info.Cluster.Replicas, full)
-			if len(full) > info.Config.Replicas/2 && (!missing || behind == lag && time.Since(moved) > stragglerTimeout) {
+			if len(full) > info.Config.Replicas/2 && (majorityOnly || !missing || behind == lag && time.Since(moved) > stragglerTimeout) {
 				return nil
 			}
 			if worthProbing {

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,15 +27,16 @@ func Complete(info *jetstream.StreamInfo) bool { return info.Config.Metadata[met
 // Send creates a stream from an archive, which is s2 around nats-server's package archive. It returns when the stream is
 // [Complete]. An error of the JetStream API is a [*jetstream.APIError]. After an error, an incomplete stream may remain.
 func Send(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, archive io.Reader) error {
-	if _, err := Transfer(ctx, conn, config, archive); err != nil {
+	if _, err := Transfer(ctx, conn, config, archive, 0); err != nil {
 		return err
 	}
 	return Finish(ctx, conn, config)
 }
 
 // Transfer is the first half of [Send]. It returns the state of the stream when that has a leader, and a majority of its
-// replicas has the messages. After an error, one more Read of the archive may be under way.
-func Transfer(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, archive io.Reader) (jetstream.StreamState, error) {
+// replicas has the messages. After an error, one more Read of the archive may be under way. A caller that knows of
+// an absent server passes a beginTimeout above 0, after which it gets [ErrNotBegun]. Transfer then awaits only the majority.
+func Transfer(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, archive io.Reader, beginTimeout time.Duration) (jetstream.StreamState, error) {
 	marked := map[string]string{}
 	maps.Copy(marked, config.Metadata)
 	marked[metadataUnfinished], config.Metadata = "true", marked
@@ -42,11 +44,11 @@ func Transfer(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfi
 	if err != nil {
 		return jetstream.StreamState{}, err
 	}
-	state, err := upload(ctx, conn, config, archive)
+	state, err := upload(ctx, conn, config, archive, cmp.Or(beginTimeout, answerTimeout))
 	if api, ok := errors.AsType[*jetstream.APIError](err); ok && api.ErrorCode == errCodeStreamExists {
 		freeName(ctx, js, config.Name)
 	} else if err == nil {
-		err = awaitReplicas(ctx, js, config.Name, state.LastSeq)
+		err = awaitReplicas(ctx, js, config.Name, state.LastSeq, beginTimeout > 0)
 	}
 	if err != nil {
 		return jetstream.StreamState{}, fmt.Errorf("restore stream %s: %w", config.Name, err)

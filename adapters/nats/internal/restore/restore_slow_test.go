@@ -117,7 +117,7 @@ func TestARestoreSucceedsAfterOneThatTookOnlyTheName(t *testing.T) {
 	t.Parallel()
 	conn := startServers(t, 3)[0].connect()
 	awaitCluster(t, conn, 3)
-	_, err := begin(t.Context(), conn, streamConfig(1))
+	_, err := begin(t.Context(), conn, streamConfig(1), answerTimeout)
 	check(t, err)
 	await(t, "a restore succeeds", func() bool { return Send(t.Context(), conn, streamConfig(1), archiveWith(t, nothing)) == nil })
 	wantAll(t, infoOf(t, conn))

@@ -35,6 +35,10 @@ const frameHeaderBytes = 4
 // paddingFrame is a frame that a reader of s2 skips.
 var paddingFrame = []byte{0xfe, 0, 0, 0}
 
+// ErrNotBegun means that no server has answered the request for a restore. A NATS cluster lets only the server that it has
+// chosen take a restore, and for some minutes it can choose a server that has died. The stream's name then stays taken.
+var ErrNotBegun = errors.New("no server takes the messages")
+
 // reply holds the fields of the answers to a restore.
 type reply struct {
 	Error          *jetstream.APIError   `json:"error"`
@@ -43,12 +47,12 @@ type reply struct {
 }
 
 // upload sends an archive to the server that restores the stream, and returns the state of the stream there.
-func upload(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, archive io.Reader) (jetstream.StreamState, error) {
+func upload(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, archive io.Reader, beginTimeout time.Duration) (jetstream.StreamState, error) {
 	first, err := readFrame(archive)
 	if err != nil {
 		return jetstream.StreamState{}, fmt.Errorf("read the archive: %w", err)
 	}
-	subject, err := begin(ctx, conn, config)
+	subject, err := begin(ctx, conn, config, beginTimeout)
 	if err != nil {
 		return jetstream.StreamState{}, err
 	}
@@ -72,7 +76,7 @@ func abort(ctx context.Context, conn *nats.Conn, subject string) {
 }
 
 // begin asks for a restore, and returns the subject for the chunks.
-func begin(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig) (subject string, err error) {
+func begin(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, timeout time.Duration) (subject string, err error) {
 	body, err := json.Marshal(map[string]any{"config": config})
 	if err != nil {
 		return "", err
@@ -90,7 +94,10 @@ func begin(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig) 
 		defer cancel()
 		return decode(replies.NextMsgWithContext(ctx))
 	}
-	got, err := next(answerTimeout)
+	got, err := next(timeout)
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		return "", fmt.Errorf("%w: %w", ErrNotBegun, err)
+	}
 	if got.Error != nil && got.Error.ErrorCode == errCodeStreamExists {
 		if second, failure := next(secondReplyTimeout); failure == nil {
 			return second.DeliverSubject, nil

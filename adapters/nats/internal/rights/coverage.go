@@ -108,6 +108,11 @@ func (r Record) storeIn(config jetstream.StreamConfig, before *coverage, gap boo
 	return config
 }
 
+// StoreInNew returns the configuration for a new stream that is filled with the record's rights.
+func (r Record) StoreInNew(config jetstream.StreamConfig) jetstream.StreamConfig {
+	return r.storeIn(config, nil, false)
+}
+
 // GainOf implements publisher.Config.GainOf.
 func GainOf(config jetstream.StreamConfig) publisher.Gain {
 	c := storedCoverage(config)

@@ -9,9 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/accountstreams"
@@ -72,8 +70,6 @@ type streamLink struct {
 	id       int64         // of the stream; 0 until the login account is attached
 	deadline time.Time     // for the requests that wait
 	released chan struct{} // is closed when the stream is ready
-
-	stream jetstream.JetStream // of the stream account; may be read after released is closed
 }
 
 // start attaches the login's account if it has its stream, and takes the requests that wait on a publisher's connection.
@@ -161,7 +157,6 @@ func (l *streamLink) release(account *embedded.StreamAccount) {
 		l.end(err)
 		return
 	}
-	l.stream = account.JetStream
 	close(l.released)
 }
 
@@ -185,9 +180,7 @@ func (l *streamLink) forward(request embedded.WaitingRequest) {
 	}
 	select {
 	case <-l.released:
-		_ = request.Pass(l.conn, func(c *server.ConsumerConfig) error {
-			return accountstreams.ResolveStartTime(l.life, l.Config.Host, l.stream, l.Consumers.Name, c)
-		})
+		_ = request.Pass(l.conn)
 	default:
 		_ = request.Refuse(l.conn, http.StatusServiceUnavailable, "the stream of this account is not filled yet: see 'grove nats status'")
 	}
