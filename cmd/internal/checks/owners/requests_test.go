@@ -35,6 +35,10 @@ var large = []request{
 	{"HTTP: search", reading("search?data=missing&path=")},
 	{"HTTP: watch from the start", (*round).watchPast},
 	{"HTTP: copy", (*round).copyDir},
+	{"HTTP: transactions", reading("transactions?limit=100&path=")},
+	{"HTTP: dry run of a rollback", func(r *round, ctx context.Context, _ int) error {
+		return r.overHTTP(ctx, "POST", "revert", object{"path": r.path(top), "to": r.began, "dry_run": true})
+	}},
 	{"etcd: transaction of puts", (*round).putKeys},
 	{"etcd: transaction of ranges", (*round).readRanges},
 	{"etcd: range at an earlier revision", (*round).readPast},
