@@ -212,3 +212,21 @@ func TestChildrenInPages(t *testing.T) {
 		}
 	}
 }
+
+// A small multi must not make the server read one long ACL for minutes.
+func TestMultiLimitsTheACLsThatItWrites(t *testing.T) {
+	g := newGrove(t)
+	long := append(sdk.OpenACL(), sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "sasl", ID: strings.Repeat("x", 1<<20)}})
+	g.write(sdk.OK, sdk.Op{Kind: sdk.OpCreate, Path: "/a", ACL: long})
+	times := func(count int, ops ...sdk.Op) sdk.Op {
+		return sdk.Op{Kind: sdk.OpMulti, Ops: slices.Repeat(ops, count)}
+	}
+	set := sdk.Op{Kind: sdk.OpSetData, Path: "/a", Version: sdk.AnyVersion}
+	g.write(sdk.OK, times(200, set)) // as in a log from before level 8
+	LimitACLs(g.Tree)
+	g.write(sdk.OK, times(127, set))
+	if r := g.write(sdk.CodeTooLarge, times(200, set)).Refusal; r == nil || r.Op != 127 || r.Path != "/a" {
+		t.Errorf("the refusal is %+v", r)
+	}
+	g.write(sdk.CodeTooLarge, times(200, putOp("/a/b", 0), sdk.Op{Kind: sdk.OpDelete, Path: "/a/b", Version: sdk.AnyVersion}))
+}

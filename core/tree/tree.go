@@ -48,6 +48,8 @@ type Tree struct {
 	layers   layers   // what images need
 	limbo    []number // nodes that are unlinked for good and not let go of yet: an image may want them
 
+	limitsACLs bool // see LimitACLs
+
 	condenses bool // see Condense
 	pinned    int  // so many nodes at the start of limbo stay until Release
 	stripped  int  // strip has visited so many nodes at the start of limbo

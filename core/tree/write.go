@@ -162,8 +162,17 @@ func (w *write) multi(ops []sdk.Op) (sdk.Result, sdk.Code) {
 	}
 	w.keep, w.journal, w.effects = true, make([]undo, 0, len(ops)), slices.Grow(w.effects, len(ops))
 	results := make([]sdk.OpResult, len(ops))
+	var aclBytes int64
 	for i := range ops {
+		before := len(w.effects)
 		result, code := w.apply(&ops[i])
+		if code == sdk.OK && w.tree.limitsACLs {
+			aclBytes += writtenACLBytes(w.effects[before:])
+		}
+		if aclBytes > maxWrittenACLBytes {
+			code = sdk.CodeTooLarge
+			w.refusal = &sdk.Refusal{Reason: "the nodes that one transaction creates or sets may have 128 MiB of ACLs together", Code: code}
+		}
 		if code != sdk.OK {
 			w.rollBack()
 			fail(results, i, code)
@@ -173,6 +182,22 @@ func (w *write) multi(ops []sdk.Op) (sdk.Result, sdk.Code) {
 	}
 	w.commit()
 	return sdk.Result{Multi: results}, sdk.OK
+}
+
+// maxWrittenACLBytes limits the ACLs of the nodes that a multi creates or sets. A node counts each time, because the tree and
+// the history read its ACL each time, and a small request can write the same node thousands of times.
+const maxWrittenACLBytes = 128 << 20
+
+// LimitACLs turns on maxWrittenACLBytes, which belongs to feature level 8. A snapshot does not record that.
+func LimitACLs(t *Tree) { t.limitsACLs = true }
+
+func writtenACLBytes(effects []Effect) (bytes int64) {
+	for i := range effects {
+		if e := &effects[i]; e.Kind == sdk.Created || e.Kind == sdk.Changed {
+			bytes += ACLBytes(e.ACL)
+		}
+	}
+	return bytes
 }
 
 // compound does an op that may change several nodes, completely or not at all.

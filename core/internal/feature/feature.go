@@ -119,6 +119,8 @@ const (
 
 	DeletedKinds Feature = 8 // the history keeps the kind, the lease and the counter of a deleted node
 
+	WrittenACLs Feature = 8 // a multi has a limit for the ACLs of the nodes that it writes
+
 	SharedACLs Feature = 8 // a block of the change log on disk has each ACL once
 
 	RuleReads Feature = 8 // a rule reads other nodes in its format and its parameters after the write, and loops over optional values

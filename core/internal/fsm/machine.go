@@ -67,6 +67,9 @@ func (m *Machine) adoptLevel() {
 	if m.Level.Has(feature.SpaceBounds) {
 		tree.SetSpaces(m.Tree, teamSpaces{&m.State})
 	}
+	if m.Level.Has(feature.WrittenACLs) {
+		tree.LimitACLs(m.Tree)
+	}
 	m.history.Frugal, m.history.Ceiling = m.Level.Has(feature.HistoryRoom), m.HistoryCeiling
 	m.history.Discreet = m.Level.Has(feature.SecretNames)
 	m.history.TrimsAged = m.Level.Has(feature.QuietAging)
