@@ -48,7 +48,9 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.room = newRoomWatcher(cfg.ID, n.log, n.memory, n.leadership, n.logger)
 	n.proposer = &proposer{id: cfg.ID, log: n.log, window: &n.memory.window}
 	n.wireFailover()
-	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Frontends: plugins, Logger: cfg.Logger.With("room", "admit")})
+	n.door = admit.New(admit.Config{
+		Engine: cfg.Engine, Nodes: nodes{n.store}, Frontends: plugins, Memory: &n.memory.gate, Logger: cfg.Logger.With("room", "admit"),
+	})
 	n.denials = &denialcount.File[admit.Record]{Table: n.door.Counts(), Dir: cfg.Dir, Cipher: cfg.Cipher, Logger: n.logger}
 	n.connections = newConnections(n.store, cfg.MaxWatches)
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})

@@ -10,7 +10,6 @@ import (
 
 	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/native"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -82,13 +81,12 @@ func (d *Door) checkRules(ctx context.Context, set *ruleset, session int64, who 
 				return nil, d.refuse(session, who, op, 0, err)
 			}
 		}
-		guards, refusal := d.checkOp(ctx, set, session, who, op, 0)
-		if refusal == nil && makesRule(op) {
-			if _, err := checkSchemaMemory(set, []sdk.Op{*op}); err != nil {
+		if makesRule(op) {
+			if _, err := d.checkSchemas(set, who, []sdk.Op{*op}); err != nil {
 				return nil, d.refuse(session, who, op, 0, err)
 			}
 		}
-		return guards, refusal
+		return d.checkOp(ctx, set, session, who, op, 0)
 	}
 	var all []txn.Guard
 	rules := anyMakesRule(op.Ops)
@@ -104,6 +102,11 @@ func (d *Door) checkRules(ctx context.Context, set *ruleset, session int64, who 
 			}
 		}
 	}
+	if rules {
+		if at, err := d.checkSchemas(set, who, op.Ops); err != nil {
+			return nil, d.refuse(session, who, &op.Ops[at], at, err)
+		}
+	}
 	for i := range op.Ops {
 		if rules && strings.HasPrefix(op.Ops[i].Path, ModuleRoot+"/") {
 			return nil, d.refuse(session, who, &op.Ops[i], i, errors.New("a transaction cannot change both a module and a rule: use two transactions"))
@@ -113,11 +116,6 @@ func (d *Door) checkRules(ctx context.Context, set *ruleset, session int64, who 
 			return nil, refusal
 		}
 		all = append(all, guards...)
-	}
-	if rules {
-		if at, err := checkSchemaMemory(set, op.Ops); err != nil {
-			return nil, d.refuse(session, who, &op.Ops[at], at, err)
-		}
 	}
 	return all, nil
 }
@@ -231,10 +229,7 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 		return nil, err
 	}
 	if rule.Module == "" {
-		if err := native.CheckNew(rule.native()); err != nil {
-			return nil, err
-		}
-		return nil, d.candidate(rule).await(ctx, checkWait)
+		return nil, d.tryNative(ctx, rule)
 	}
 	guards := moduleGuards(d.cfg.Nodes, rule.modulePath())
 	if _, err := readModule(d.cfg.Nodes, rule.modulePath(), rule.Module); err != nil {

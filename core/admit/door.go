@@ -34,6 +34,8 @@ type Config struct {
 
 	Frontends interface{ Of(session int64) string } // returns the plugin of a session, for a denial; may be nil
 
+	Memory interface{ SmallestLimit() int64 } // returns the smallest memory limit of the members, or 0; may be nil
+
 	Unknown *Unknown // points to what a scan does not know about the current write; nil on a server
 
 	// Used learns how much of a limit a validator has used; nil on a server. With a func, Config would not be comparable.
@@ -63,9 +65,11 @@ type Door struct {
 }
 
 // slots have capacity one, and say who compiles.
-type slots struct{ forRules, forCandidates chan struct{} }
+type slots struct{ forRules, forCandidates, forSchemas chan struct{} }
 
-func newSlots() slots { return slots{make(chan struct{}, 1), make(chan struct{}, 1)} }
+func newSlots() slots {
+	return slots{make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)}
+}
 
 // slotsOf returns the slots in which a rule is compiled. An operator's rule never waits for that of a team.
 func (d *Door) slotsOf(rule *Rule) slots {
@@ -89,6 +93,8 @@ type active struct {
 	traits   traits
 
 	definition string // see definitionOf
+
+	schemaMemory func() int64 // see native.SchemaMemory
 }
 
 // reader is a validator that says itself what it must see besides the write: none, old or tree.
@@ -279,6 +285,7 @@ func (d *Door) activate(set *ruleset, name string, node ruleNode, author fsm.Aut
 	r := &active{
 		Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker), trouble: new(trouble),
 		weakness: rule.firstWeakness(), traits: traitsOf(rule), definition: definitionOf(*rule, node.created),
+		schemaMemory: rule.schemaMemory(),
 	}
 	if err != nil {
 		r.loading = broken(err)

@@ -1,12 +1,15 @@
 package admit
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/native"
@@ -29,43 +32,125 @@ func (r *Rule) FormatOfNodes(sample func() [][]byte) string {
 }
 
 // laterFormats matches a call of a format that members below feature level 8 cannot compile.
-var laterFormats = regexp.MustCompile(`format\s*\.\s*(qualifiedName|dns\w+Prefix|uri|uuid|byte|date|datetime)\s*\(`)
+var laterFormats = regexp.MustCompile(strings.ReplaceAll(
+	`format \. (qualifiedName|dns\w+Prefix|uri|uuid|byte|date|datetime) \(`, " ", `(?:\s|//.*\n)*`))
 
 func checkFormatFunctions(rule []byte, level feature.Level) error {
-	if level.Has(feature.FormatFunctions) || !laterFormats.Match(rule) {
+	var value any
+	if level.Has(feature.FormatFunctions) || json.Unmarshal(rule, &value) != nil {
 		return nil
 	}
-	return fmt.Errorf("%s %d for %s), and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
-		NeedsLevel, feature.FormatFunctions, laterFormats.Find(rule), level)
+	if name := findLaterFormat("", value); name != "" {
+		return fmt.Errorf("%s %d for format.%s(), and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
+			NeedsLevel, feature.FormatFunctions, name, level)
+	}
+	return nil
 }
 
-// checkSchemaMemory refuses the operations if they make the compiled schemas of a space grow beyond their limit.
-func checkSchemaMemory(set *ruleset, ops []sdk.Op) (at int, err error) {
+// findLaterFormat searches the expressions and messages in the value of a key, also those of a schema.
+func findLaterFormat(key string, value any) (name string) {
+	switch value := value.(type) {
+	case string:
+		if slices.Contains([]string{"cel", "message", "rule", "messageExpression"}, key) {
+			if match := laterFormats.FindStringSubmatch(value); match != nil {
+				return match[1]
+			}
+		}
+	case []any:
+		for _, item := range value {
+			name = max(name, findLaterFormat(key, item))
+		}
+	case map[string]any:
+		for key, item := range value {
+			name = max(name, findLaterFormat(key, item))
+		}
+	}
+	return name
+}
+
+// maxSmallSchema is the memory up to which a schema is kept as a candidate, which no limit counts.
+const maxSmallSchema = 256 << 10
+
+// tryNative compiles a rule without a module. Large schemas take turns, and are compiled again when they come into force.
+func (d *Door) tryNative(ctx context.Context, rule *Rule) error {
+	if err := native.CheckNew(rule.native()); err != nil {
+		return err
+	}
+	level7 := rule.Strict && rule.Schema != nil && !feature.Level(d.nodes.FeatureLevel()).Has(feature.RuleReads)
+	if !level7 && native.SchemaMemory(rule.native()) <= maxSmallSchema {
+		return d.candidate(rule).await(ctx, checkWait)
+	}
+	slot := d.slotsOf(rule).forSchemas
+	select {
+	case slot <- struct{}{}:
+		defer func() { <-slot }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	_, _, err := d.build(ctx, rule)
+	if err == nil && level7 {
+		_, err = native.Load(rule.native().AtLevel7())
+	}
+	return err
+}
+
+// schemaMemory returns a function that measures the rule's schemas at its first call.
+func (r *Rule) schemaMemory() func() int64 {
+	return sync.OnceValue(func() int64 { return native.SchemaMemory(r.native()) })
+}
+
+// schemaShare is the part of the smallest memory limit that all schemas can take. A space can take half of that.
+const schemaShare = 8
+
+// checkSchemas calls checkSchemaMemory for a client that may write the rules. checkOp refuses any other client.
+func (d *Door) checkSchemas(set *ruleset, who []sdk.Identity, ops []sdk.Op) (at int, err error) {
+	if slices.ContainsFunc(ops, func(op sdk.Op) bool { return makesRule(&op) && d.cfg.Nodes.Allowed(who, &op) != sdk.OK }) {
+		return 0, nil
+	}
+	total := int64(math.MaxInt64)
+	if d.cfg.Memory != nil && d.cfg.Memory.SmallestLimit() > 0 {
+		total = d.cfg.Memory.SmallestLimit() / schemaShare
+	}
+	return checkSchemaMemory(set, ops, total)
+}
+
+// checkSchemaMemory refuses the operations if they make the compiled schemas of a space, or all, grow beyond their limit.
+func checkSchemaMemory(set *ruleset, ops []sdk.Op, total int64) (at int, err error) {
 	written := map[string]int64{} // the memory of the rules by their paths
 	for i := range ops {
-		if op := &ops[i]; parent(op.Path) == RulesRoot && set.owner(op.Path) != "" && (storesData(op) || op.Kind == sdk.OpDelete) {
+		if op := &ops[i]; parent(op.Path) == RulesRoot && (storesData(op) || op.Kind == sdk.OpDelete) {
 			var r Rule
 			_ = json.Unmarshal(op.Data, &r) // a delete leaves no schema
 			at, written[op.Path] = i, native.SchemaMemory(r.native())
 		}
 	}
+	var all, allGrowth int64
 	after, growth := map[string]int64{}, map[string]int64{}
 	for path, memory := range written {
 		after[set.owner(path)] += memory
 		growth[set.owner(path)] += memory
+		all, allGrowth = all+memory, allGrowth+memory
 	}
-	for _, space := range slices.Sorted(maps.Keys(after)) {
-		for _, r := range set.scopes[space].rules {
+	for space, scope := range set.scopes {
+		for _, r := range scope.rules {
 			if _, replaced := written[sdk.JoinPath(RulesRoot, r.Name)]; replaced {
-				growth[space] -= native.SchemaMemory(r.native())
+				growth[space] -= r.schemaMemory()
+				allGrowth -= r.schemaMemory()
 			} else {
-				after[space] += native.SchemaMemory(r.native())
+				after[space] += r.schemaMemory()
+				all += r.schemaMemory()
 			}
 		}
-		if after[space] > maxSpaceMemory && growth[space] > 0 {
+	}
+	for _, space := range slices.Sorted(maps.Keys(growth)) {
+		if limit := min(maxSpaceMemory, total/2); space != "" && after[space] > limit && growth[space] > 0 {
 			return at, fmt.Errorf("the schemas of the space %s would take %d MiB of memory, and at most %d MiB are allowed: remove a rule",
-				space, after[space]>>20, maxSpaceMemory>>20)
+				space, after[space]>>20, limit>>20)
 		}
+	}
+	if all > total && allGrowth > 0 {
+		return at, fmt.Errorf("the schemas of all rules would take more than %d MiB of memory: remove a rule, or give the members more memory",
+			total>>20)
 	}
 	return 0, nil
 }

@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -10,7 +11,10 @@ import (
 
 func TestTheSchemasOfASpaceHaveALimitOfMemory(t *testing.T) {
 	large := `{"allOf": [` + strings.Repeat("{},", 24_000) + `{}]}`
-	rule := func(name string) *active { return &active{Rule: &Rule{Name: name, Schema: []byte(large)}} }
+	rule := func(name string) *active {
+		r := &Rule{Name: name, Schema: []byte(large)}
+		return &active{Rule: r, schemaMemory: r.schemaMemory()}
+	}
 	write := func(kind sdk.OpKind, name string) sdk.Op {
 		if kind == sdk.OpDelete {
 			return sdk.Op{Kind: kind, Path: RulesRoot + "/" + name}
@@ -32,15 +36,37 @@ func TestTheSchemasOfASpaceHaveALimitOfMemory(t *testing.T) {
 		{[]sdk.Op{write(sdk.OpSetData, "old:a")}, false},
 		{[]sdk.Op{write(sdk.OpCreate, "new:a"), write(sdk.OpCreate, "new:b"), write(sdk.OpCreate, "new:c")}, true},
 	} {
-		if _, err := checkSchemaMemory(set, test.ops); (err != nil) != test.refused {
+		if _, err := checkSchemaMemory(set, test.ops, 1<<30); (err != nil) != test.refused {
 			t.Errorf("write %d: %v", i, err)
+		}
+	}
+	for _, name := range []string{"new:a", "global"} {
+		if _, err := checkSchemaMemory(set, []sdk.Op{write(sdk.OpCreate, name)}, 128<<20); err == nil || !strings.Contains(err.Error(), "all rules") {
+			t.Errorf("%s beyond the limit of all schemas: %v", name, err)
 		}
 	}
 }
 
 func TestNewFormatFunctionsWaitForAllMembers(t *testing.T) {
-	rule := []byte(`{"cel": "!format.uuid().validate(newText).hasValue()"}`)
-	if checkFormatFunctions(rule, 7) == nil || checkFormatFunctions(rule, feature.Newest) != nil {
-		t.Error("format.uuid must need level 8")
+	for _, rule := range []string{
+		`{"cel": "!format.uuid().validate(newText).hasValue()"}`,
+		`{"checks": [{"cel": "!format\n.uuid().validate(newText).hasValue()"}]}`,
+		`{"schema": {"x-kubernetes-validations": [{"rule": "!format // an ID\n\t.\u0075uid().validate(self).hasValue()"}]}}`,
+	} {
+		if checkFormatFunctions([]byte(rule), 7) == nil || checkFormatFunctions([]byte(rule), feature.Newest) != nil {
+			t.Errorf("%s must need level 8", rule)
+		}
+	}
+	if err := checkFormatFunctions([]byte(`{"schema": {"description": "in any format. date (UTC)"}}`), 7); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestALargeSchemaIsNotKeptBeforeItsRuleIsStored(t *testing.T) {
+	d := New(Config{Logger: slog.New(slog.DiscardHandler)})
+	defer d.Close()
+	rule := &Rule{Name: "large", Schema: []byte(`{"allOf": [` + strings.Repeat("{},", 500) + `{}]}`)}
+	if err := d.tryNative(t.Context(), rule); err != nil || len(d.loaded) > 0 {
+		t.Errorf("the door keeps %d validators: %v", len(d.loaded), err)
 	}
 }

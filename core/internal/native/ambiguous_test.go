@@ -77,9 +77,19 @@ func TestPropertiesWhoseVerdictDependsOnTheReaderAreRefused(t *testing.T) {
 	})
 }
 
+func TestReadersAreNotComparedBeforeTheDefaultsAreFilledIn(t *testing.T) {
+	v, err := LoadWithDefaults(Rule{Format: "yaml", Schema: []byte(`{"properties": {"tls": {"type": "string"}, "n": {"default": 1}}}`)})
+	if err == nil {
+		err = v.Validate(t.Context(), sdk.Write{Ops: []sdk.WriteOp{create("tls: off\nn: 2")}, Filling: true})
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 func TestUsualYAMLIsNotParsedAgain(t *testing.T) {
 	usual := []byte("# turn it off\non: push\nlisten: 10.0.0.1:5432\ntls: \"off\"\nratio: 0.5\nmemory: 512Mi\nhosts: [a, b]\nok: true\n")
-	if readers, err := (document.Format{Name: "yaml"}).OtherReaders(usual); readers != nil || err != nil {
+	if readers, err := (&document.Survey{Format: document.Format{Name: "yaml"}}).OtherReaders(usual); readers != nil || err != nil {
 		t.Errorf("%d readers, %v", len(readers), err)
 	}
 }

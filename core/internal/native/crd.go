@@ -1,6 +1,7 @@
 package native
 
 import (
+	"encoding/json"
 	"errors"
 
 	"k8s.io/kube-openapi/pkg/validation/strfmt"
@@ -21,6 +22,17 @@ func (r *Rule) compileSchema() (*schema.Schema, error) {
 		})
 	}
 	return schema.CompileStrict(r.Schema)
+}
+
+// AtLevel7 returns the rule as members below feature level 8 understand it. They ignore that a schema is from a CRD.
+func (r Rule) AtLevel7() Rule {
+	var root map[string]json.RawMessage
+	if json.Unmarshal(r.Schema, &root) == nil && root[schema.CRDKeyword] != nil {
+		delete(root, schema.CRDKeyword)
+		r.Schema, _ = json.Marshal(root) // it was JSON
+		r.crd = nil
+	}
+	return r
 }
 
 // forSchema returns the parser whose values the schema and its x-kubernetes-validations see.

@@ -13,8 +13,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 
+	"github.com/grove-coordination/grove/core/internal/native/document"
 	"github.com/grove-coordination/grove/core/internal/native/expression"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/validators"
@@ -72,6 +74,11 @@ type validator struct {
 	judgesWith []func(parseFunc) judgeFunc // the parts of judge that can refuse, for any parser
 	memory     uint64                      // estimated bytes of the compiled schema
 
+	format document.Format
+	parse  parseFunc // the format's own; nil: the validator compares no readers
+
+	level7 func() (sdk.Validator, error) // for a schema from a CRD: see Rule.AtLevel7
+
 	oldToWarn, paramsToWarn bool // only checks that warn need these nodes
 }
 
@@ -108,6 +115,9 @@ func Load(r Rule) (sdk.Validator, error) {
 		}
 		v := &validator{name: r.Name, reads: reads, judge: judgeWith(parse), memory: uint64(SchemaMemory(r))}
 		v.judgesWith = append(v.judgesWith, judgeWith)
+		if r.crd != nil {
+			v.level7 = sync.OnceValues(func() (sdk.Validator, error) { return Load(r.AtLevel7()) })
+		}
 		return withExpressions(v, r)
 	case r.CEL != "" || len(r.Checks) > 0:
 		e, err := expression.Compile(r.expressions())
@@ -154,7 +164,7 @@ func (v *validator) Validate(ctx context.Context, write sdk.Write) error {
 }
 
 // Measure is Validate that also returns the fuel that the write has used.
-func (v *validator) Measure(_ context.Context, write sdk.Write) (fuel uint64, err error) {
+func (v *validator) Measure(ctx context.Context, write sdk.Write) (fuel uint64, err error) {
 	defer func() {
 		if p := recover(); p != nil { // a library's fault on a client's data must neither end the server nor accept the write
 			err = &sdk.Rejection{Code: sdk.CodeBadArguments, Reason: fmt.Sprint("the rule cannot check this write: ", p)}
@@ -163,7 +173,19 @@ func (v *validator) Measure(_ context.Context, write sdk.Write) (fuel uint64, er
 			rejection.Reason = shortLine(rejection.Reason)
 		}
 	}()
-	return v.judge(&write)
+	if v.parse == nil || write.Filling {
+		return v.judge(&write)
+	}
+	if rule, ok := write.Listener.(interface{ ReadsAsLevel7() bool }); ok && v.level7 != nil && rule.ReadsAsLevel7() {
+		earlier, err := v.level7()
+		if err != nil {
+			return 0, err
+		}
+		return earlier.(*validator).Measure(ctx, write)
+	}
+	c := comparison{validator: v, write: &write}
+	err = c.compare(ctx)
+	return c.fuel, err
 }
 
 // shortLine returns a copy of the beginning of a reason, as valid UTF-8 without control characters.

@@ -1,6 +1,7 @@
 package document
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -13,50 +14,108 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Difference is a place in a document that a [Reader] sees differently than the format's own parser.
-type Difference struct {
-	Place int64  // grows with the line, and then with the column
-	Text  string // names the line and the cure
+// Reader parses documents as some common programs do.
+type Reader struct {
+	// Places lists where it differs from the format's own parser about one document, in ascending order. Two readers with the
+	// same places see the same value.
+	Places []int64
+	// Read parses that document, or an earlier version. Behind the place last, it reads as the format's own parser does.
+	Read func(data []byte, last int64) (any, error)
+	// Describe names the line of a place, and the cure.
+	Describe func(place int64) string
 }
 
-// Everywhere is behind the place of every difference.
+// Everywhere is behind every place.
 const Everywhere = math.MaxInt64
 
-// Reader parses a document as some common programs do. Behind the place last, it reads as the format's own parser does.
-type Reader func(data []byte, last int64) (any, []Difference, error)
+// Survey finds the readers for the documents of one write.
+type Survey struct {
+	Format Format
+
+	old      []byte // the earlier version of a properties file that was split last
+	oldParts []part
+}
 
 // OtherReaders returns the common readers that may disagree with the format's own parser about a document. For most
 // documents, a scan of the bytes shows that there are none.
-func (f Format) OtherReaders(data []byte) (readers []Reader, err error) {
+func (s *Survey) OtherReaders(data []byte) (readers []Reader, err error) {
+	f := s.Format
 	if f.Name == "properties" && len(data) <= maxSmallSize {
-		return propertiesReaders(data)
+		return s.propertiesReaders(data)
 	}
 	if !f.readsAsYAML(data) || !mayBeAmbiguous(data) {
 		return nil, nil
 	}
 	for _, dialect := range yamlDialects {
-		readers = append(readers, func(data []byte, last int64) (any, []Difference, error) {
-			c, parse := newConverter(data), (*converter).document
-			if f.Name == "yaml-documents" {
-				parse = (*converter).documents
-			}
-			c.dialect, c.last = dialect, last
-			value, err := parse(c, data)
-			if _, isObject := value.(map[string]any); f.Name == "" && !isObject {
-				if _, isList := value.([]any); !isList { // a single word need not be meant as YAML
-					value, err = parseJSONOrYAML(data)
-					return value, nil, err
-				}
-			}
-			return value, c.found, err
-		})
+		readers = append(readers, f.yamlReader(dialect, data))
 	}
+	f.visitCandidates(data, func(n *yaml.Node) {
+		for i, dialect := range yamlDialects {
+			if _, differs := dialect.read(n); differs {
+				readers[i].Places = append(readers[i].Places, placeOf(n))
+			}
+		}
+	})
 	return readers, nil
 }
 
 func (f Format) readsAsYAML(data []byte) bool {
-	return len(data) <= maxSize && (f.Name == "" && !beginsAsJSON(data) || f.Name == "yaml" || f.Name == "yaml-documents")
+	return len(data) <= maxSize && (f.Name == "" && !meantAsJSON(data) || f.Name == "yaml" || f.Name == "yaml-documents")
 }
+
+func (f Format) yamlReader(dialect yamlDialect, written []byte) Reader {
+	read := func(data []byte, last int64) (any, error) {
+		if !f.readsAsYAML(data) {
+			return Parser(f.Name)(data)
+		}
+		c := newConverter(data)
+		c.other = map[*yaml.Node]any{}
+		c.prepare = func(root *yaml.Node) {
+			f.visitBelow(root, func(n *yaml.Node) {
+				if value, differs := dialect.read(n); differs && placeOf(n) <= last {
+					c.other[n] = value
+				}
+			})
+		}
+		if f.Name == "yaml-documents" {
+			return c.documents(data)
+		}
+		return c.document(data)
+	}
+	return Reader{Read: read, Describe: func(place int64) (text string) {
+		f.visitCandidates(written, func(n *yaml.Node) {
+			if placeOf(n) == place {
+				text = fmt.Sprintf("line %d: %s", n.Line, dialect.describe(n))
+			}
+		})
+		return text
+	}}
+}
+
+// visitCandidates calls visitBelow for each document. The format's own parser reports the mistakes.
+func (f Format) visitCandidates(data []byte, visit func(*yaml.Node)) {
+	decoder := yaml.NewDecoder(bytes.NewReader(asYAML11(data)))
+	for root := new(yaml.Node); decoder.Decode(root) == nil; root = new(yaml.Node) {
+		f.visitBelow(root, visit)
+	}
+}
+
+// visitBelow visits the scalars and merge keys about which readers may differ. It follows no alias.
+func (f Format) visitBelow(parent *yaml.Node, visit func(*yaml.Node)) {
+	for i, n := range parent.Content {
+		switch isKey := parent.Kind == yaml.MappingNode && i%2 == 0; {
+		case n.Kind != yaml.ScalarNode:
+			f.visitBelow(n, visit)
+		case parent.Kind == yaml.DocumentNode && f.Name == "": // a single word need not be meant as YAML
+		case isKey && i > 0 && isMerge(n), (!isKey || n.Anchor != "") && n.Style == 0 && isCandidate([]byte(n.Value)):
+			visit(n)
+		}
+	}
+}
+
+func isMerge(key *yaml.Node) bool { return key.ShortTag() == "!!merge" }
+
+func placeOf(n *yaml.Node) int64 { return int64(n.Line)<<32 | int64(n.Column) }
 
 // yamlDialect describes a family of YAML readers.
 type yamlDialect struct {
@@ -116,19 +175,24 @@ func scalar12(text string, own any) any {
 	return own
 }
 
-// inDialect returns the value of a scalar in the converter's dialect.
-func (c *converter) inDialect(n *yaml.Node, own any) any {
-	if c.dialect.scalar == nil || n.Style != 0 || !isCandidate([]byte(n.Value)) {
-		return own
+// read returns the value of a candidate, and whether the format's own parser reads it differently.
+func (d yamlDialect) read(n *yaml.Node) (value any, differs bool) {
+	if isMerge(n) {
+		return n.Value, d.lateMerges
 	}
-	other := c.dialect.scalar(n.Value, own)
-	if same(own, other) {
-		return own
+	own, err := scalar(n)
+	value = d.scalar(n.Value, own)
+	return value, err == nil && !same(own, value)
+}
+
+// describe returns the difference at a candidate, and the cure.
+func (d yamlDialect) describe(n *yaml.Node) string {
+	if isMerge(n) {
+		return "<< replaces the keys before it in " + d.name + ": make it the first key, and the only <<"
 	}
-	if !c.differs(n, fmt.Sprintf("%s is %s in %s", n.Value, toJSON(other), c.dialect.name), spellings(n.Value, own, other)) {
-		return own
-	}
-	return other
+	own, _ := scalar(n) // read has accepted it
+	other, _ := d.read(n)
+	return fmt.Sprintf("%s is %s in %s: %s", n.Value, toJSON(other), d.name, spellings(n.Value, own, other))
 }
 
 // spellings returns the ways to write a scalar on which all readers agree.
@@ -145,26 +209,4 @@ func spellings(text string, values ...any) string {
 		}
 	}
 	return "write " + strings.Join(all, " or ")
-}
-
-// differs notes a difference, and reports whether the converter follows its dialect there.
-func (c *converter) differs(n *yaml.Node, what, cure string) bool {
-	place := int64(n.Line)<<32 | int64(n.Column)
-	c.found = append(c.found, Difference{place, fmt.Sprintf("line %d: %s: %s", n.Line, what, cure)})
-	return place <= c.last
-}
-
-// mergeOver lets a merge replace the keys before it, if the converter's dialect does that.
-func (c *converter) mergeOver(object map[string]any, key *yaml.Node, earlier, merged []any) {
-	if !c.dialect.lateMerges || len(object)+len(earlier) == 0 {
-		return
-	}
-	if c.differs(key, "<< replaces the keys before it in "+c.dialect.name, "make it the first key, and the only <<") {
-		for _, each := range slices.Backward(merged) {
-			defaults, _ := each.(map[string]any)
-			for name, value := range defaults {
-				object[name] = value
-			}
-		}
-	}
 }

@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"math/big"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -39,6 +41,7 @@ func (c *converter) document(data []byte) (any, error) {
 	case !errors.Is(err, io.EOF):
 		return nil, yamlError(data, err)
 	}
+	c.prepare(&root)
 	return c.value(root.Content[0], 0)
 }
 
@@ -57,6 +60,7 @@ func (c *converter) documents(data []byte) (any, error) {
 		case err != nil:
 			return nil, yamlError(data, err)
 		}
+		c.prepare(&root)
 		value, err := c.value(root.Content[0], 1)
 		if err != nil {
 			return nil, err
@@ -90,13 +94,12 @@ type converter struct {
 	room  int        // for values and bytes of text
 	alias *yaml.Node // the outermost one that is being expanded, or nil
 
-	dialect yamlDialect // of another reader, if it has a name
-	last    int64       // see Reader
-	found   []Difference
+	prepare func(root *yaml.Node) // adds to other for a document
+	other   map[*yaml.Node]any    // the scalars and merge keys that another reader sees differently
 }
 
 func newConverter(data []byte) *converter {
-	return &converter{room: 2*len(data) + min(100*len(data), maxAliased)}
+	return &converter{room: 2*len(data) + min(100*len(data), maxAliased), prepare: func(*yaml.Node) {}}
 }
 
 func (c *converter) value(n *yaml.Node, depth int) (any, error) {
@@ -111,8 +114,10 @@ func (c *converter) value(n *yaml.Node, depth int) (any, error) {
 		c.alias = outer
 		return value, err
 	case n.Kind == yaml.ScalarNode:
-		own, err := scalar(n)
-		return c.inDialect(n, own), err
+		if value := c.other[n]; value != nil {
+			return value, nil
+		}
+		return scalar(n)
 	case depth == schema.MaxDepth:
 		return nil, fmt.Errorf("line %d: %w", n.Line, schema.ErrTooDeep)
 	case n.Kind == yaml.MappingNode:
@@ -131,6 +136,7 @@ func (c *converter) value(n *yaml.Node, depth int) (any, error) {
 func (c *converter) mapping(n *yaml.Node, depth int) (any, error) {
 	object := make(map[string]any, len(n.Content)/2)
 	var merged []any
+	replaced := false // a merge has replaced the keys before it
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key := n.Content[i]
 		c.room -= len(key.Value)
@@ -141,13 +147,19 @@ func (c *converter) mapping(n *yaml.Node, depth int) (any, error) {
 			return nil, err
 		case key.Kind != yaml.ScalarNode:
 			return nil, fmt.Errorf("line %d: a key must be a text or a number", key.Line)
-		case key.ShortTag() == "!!merge":
+		case isMerge(key):
 			if !isList {
 				list = []any{value}
 			}
-			c.mergeOver(object, key, merged, list)
+			if c.other[key] != nil {
+				replaced = true
+				for _, each := range slices.Backward(list) {
+					defaults, _ := each.(map[string]any)
+					maps.Copy(object, defaults)
+				}
+			}
 			merged = append(merged, list...)
-		case twice && !c.dialect.lateMerges: // there, a merge may have set the key
+		case twice && !replaced:
 			return nil, fmt.Errorf("line %d: the mapping has the key %.100q twice", key.Line, key.Value)
 		default:
 			object[key.Value] = value
