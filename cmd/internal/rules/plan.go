@@ -57,7 +57,7 @@ func NewPlan(from *Installed, wanted []Wanted) (*Plan, error) {
 			p.Unchanged = append(p.Unchanged, r.Name)
 			continue
 		default:
-			p.Changed = append(p.Changed, r.Name)
+			p.Changed, data = append(p.Changed, r.Name), keepingReads(node.data, r.Rule, data)
 		}
 		p.written[r.Name], p.changes[r.Name] = data, overwrite(data)
 		if p.KeepsPast(r.Name) {
@@ -68,6 +68,20 @@ func NewPlan(from *Installed, wanted []Wanted) (*Plan, error) {
 		}
 	}
 	return p, nil
+}
+
+// keepingReads returns the JSON of a wanted rule. If the stored rule differs only in its mode, the rule goes on reading other
+// nodes as it does.
+func keepingReads(stored []byte, wanted admit.Rule, data []byte) []byte {
+	old, err := admit.ParseRule("", stored)
+	if err != nil || !old.Level7Reads {
+		return data
+	}
+	old.Mode, wanted.Level7Reads = wanted.Mode, true
+	if text, _ := json.Marshal(old); bytes.Equal(Meaning(text), Meaning(data)) {
+		data, _ = json.Marshal(wanted) // it was JSON without the key
+	}
+	return data
 }
 
 // overwrite returns the change that writes data, and keeps no record of the rule before.

@@ -65,7 +65,7 @@ func TestPropertiesWhoseVerdictDependsOnTheReaderAreRefused(t *testing.T) {
 	checkVerdicts(t, []verdictTest{
 		{pool, create("pool.size=5000" + profile("laptop", "5")), "line 2: Spring Boot skips this part unless spring.config.activate.on-profile=laptop"},
 		{pool, create(strings.NewReplacer("\n", "\r\n", "#---", "!--- ").Replace("pool.size=5000" + profile("laptop", "5"))), "line 2"},
-		{pool, create("pool.size=5" + profile("prod", "5000") + profile("laptop", "5")), "line 5"},
+		{pool, create("pool.size=5" + profile("prod", "5000") + profile("laptop", "5")), "line 2: with spring.config.activate.on-profile=prod"},
 		{pool, create("pool.size=5" + profile("prod", "50") + profile("laptop", "1")), ""},
 		{pool, create("name=shop" + profile("prod", "50")), "no such key"},
 		{pool, create("name=shop" + profile("prod", "50") + profile("!prod", "1")), ""},

@@ -81,6 +81,10 @@ func (s *Survey) profileReader(written []byte, parts []part, active string) (r R
 	}
 	r.Describe = func(line int64) string {
 		p := parts[slices.IndexFunc(parts, func(p part) bool { return p.line == line })]
+		if i := slices.IndexFunc(parts, func(p part) bool { return p.condition == active }); active != "" {
+			return fmt.Sprintf("line %d: with %.100s, Spring Boot skips the part at line %d: make the file valid without that part",
+				parts[i].line, active, line)
+		}
 		return fmt.Sprintf("line %d: Spring Boot skips this part unless %.100s: make the file valid without it", line, p.condition)
 	}
 	return r
