@@ -1,4 +1,4 @@
-"""Runs the subscriptions of the three libraries through crashes, gaps, a paused member and a restore.
+"""Runs the subscriptions of the three libraries through crashes, gaps, a deploy, a paused member and a restore.
 
 subscriptions.py GROVE FOLDER PORTS STREAM GO PYTHON JS: the arguments of teams.py, and "account" or "shared"
 
@@ -72,6 +72,7 @@ class Story:
         urls = ",".join(f"tls://localhost:{port}" for port in ports[-3:])
         self.programs: list[Program] = []
         self.pool: list[Program] = []
+        self.others: list[Program] = []  # of the deploy
         for library, command in zip(("go", "python", "js"), commands, strict=True):
             words = [*shlex.split(command), login, urls]
             self.programs += [Program(words, f"{library}-{m}", m, folder / f"{library}-{m}") for m in ("single", "batch")]
@@ -109,7 +110,7 @@ class Story:
             program.start(fault, paths)
 
     def stop(self) -> None:
-        for program in self.programs + self.pool:
+        for program in self.programs + self.pool + self.others:
             if hasattr(program, "process"):
                 program.stop()
 
@@ -165,6 +166,40 @@ class Story:
         for program in self.pool:
             program.stop()
 
+    async def deploy(self) -> None:
+        """Start a version with more paths beside each program, and then the first version again."""
+
+        def copy(program: Program, name: str, suffix: str) -> Program:
+            self.others.append(Program(program.command[:-2], name, program.mode, self.folder / f"{name}-{suffix}"))
+            return self.others[-1]
+
+        def replaced(program: Program) -> object:
+            return program.process.poll() and "another process has changed the paths" in program.log.read_text()
+
+        workers = [copy(program, program.output.stem, "old") for program in self.pool]
+        old = self.programs + workers
+        new = [copy(program, program.name, "new") for program in old]
+        for program in workers:
+            program.start()
+        await self.expect("each library has a pool", lambda p: p.changes(), workers)
+        for program in new:
+            program.start(paths=[*PATHS, "/shop/new"])
+        await self.expect("more paths are a gap", lambda p: p.events("gap"), new)
+        due = [await self.create(f"/shop/new{name}", "") for name in ("", "/1", "/2", "/3")]
+        await self.expect("the earlier version ends", replaced, old)
+        await self.expect(
+            "the later version has all changes of its new path",
+            lambda p: set(due) <= set(p.changes()) if p.mode == "pool" else p.changes()[-4:] == due,
+            new,
+        )
+        for program in old:
+            program.start()
+        await self.expect("the way back is a gap", lambda p: p.events("gap"), old)
+        await self.expect("it ends the version with more paths", replaced, new)
+        for program in workers:
+            program.stop()
+        await self.catch_up("deploy")
+
     async def lose_consumers(self) -> None:
         def remove(program: Program) -> bool:
             """The command refuses while the last program's new consumer has no leader."""
@@ -189,25 +224,29 @@ class Story:
         await self.expect("that gap outlasts a crash", lambda p: p.events("gap"))
         await self.catch_up("overflow")
 
-    async def pause(self) -> None:
+    async def pause_member_alone(self) -> None:
+        """The NATS process still answers pings, and then closes its connections."""
+        await self.pause(alone=True)
+
+    async def pause(self, alone: bool = False) -> None:
         """Stop the member of all programs and its NATS process. The programs that read batches have unsent data."""
         member = self.nodes[0].process.pid
         children = pathlib.Path(f"/proc/{member}/task").glob("*/children")
-        stopped = [member, *(int(pid) for file in children for pid in file.read_text().split())]
+        stopped = [member, *(int(pid) for file in children for pid in file.read_text().split() if not alone)]
         for pid in stopped:
             os.kill(pid, signal.SIGSTOP)
         try:
             for program in self.programs:
-                if program.mode == "batch" and program.process.stdin:
+                if program.mode == "batch" and program.process.stdin and not alone:
                     os.write(program.process.stdin.fileno(), b"\n")
             if await self.expect("they leave a paused member", lambda p: p.events("moved")) > 10:
                 sys.exit("FAILED: that is more than 10 s")
-            due = [await self.create(f"/shop/a/paused{i}", "") for i in range(3)]
+            due = [await self.create(f"/shop/a/paused{i}-{alone}", "") for i in range(3)]
             await self.expect("they miss nothing", lambda p: p.changes()[-3:] == due and not p.events("gap"))
         finally:
             for pid in stopped:
                 os.kill(pid, signal.SIGCONT)
-        await self.catch_up("pause")
+        await self.catch_up("hang" if alone else "pause")
 
     async def restore(self) -> None:
         backup = str(self.folder / "backup.grove")
@@ -232,7 +271,8 @@ class Story:
 
 async def main(grove: str, folder: pathlib.Path, ports: list[str], stream: str, commands: list[str]) -> None:
     story = Story(grove, folder, ports, stream, commands)
-    steps = [story.begin, story.fail, story.share, story.lose_consumers, story.pause, story.restore]
+    steps = [story.begin, story.fail, story.share, story.pause_member_alone, story.deploy]
+    steps += [story.lose_consumers, story.pause, story.restore]
     try:
         async with asyncio.timeout(10 * PATIENCE):
             for step in steps + ([story.fall_behind, story.revoke] if stream == "account" else []):

@@ -144,11 +144,29 @@ async function throwIfFinal({ connection, signal }, error) {
 }
 
 /**
+ * @typedef {object} Protocol The private part of a connection of nats.js.
+ * @property {boolean} connected
+ * @property {{ timeout?: number }} options
+ * @property {{ socket?: { destroy(): void } }} transport
+ * @property {{ next(): unknown, getCurrentServer(): unknown, selectServer(): unknown }} servers
+ */
+
+/**
+ * Keeps the next reconnect from waiting for a member that hangs. nats.js would try the same member first, for 20 seconds.
+ * @param {Connection} connection
+ */
+function prepareReconnect(connection) {
+  const { protocol } = /** @type {{ protocol?: Protocol }} */ (connection);
+  if (!protocol?.connected) return;
+  protocol.options.timeout ??= 2000;
+  if (protocol.servers.next() === protocol.servers.getCurrentServer()) protocol.servers.selectServer(); // moves it to the end
+}
+
+/**
  * Makes the connection move to another member unless its member answers a ping.
  * @param {Connection} connection
  */
 async function leaveIfHung(connection) {
-  /** @typedef {{ connected: boolean, options: { timeout?: number }, transport: { socket?: { destroy(): void } } }} Protocol */
   const { protocol } = /** @type {{ protocol?: Protocol }} */ (connection); // nats.js has no public way to the socket
   if (!protocol?.connected) return;
   const { transport } = protocol;
@@ -156,7 +174,6 @@ async function leaveIfHung(connection) {
   // It waits in steps, so that a blocked event loop does not count against the member.
   for (let step = 0; step < 10; step++) if (await Promise.race([pong, sleep(timeout / 10)])) return;
   if (protocol.transport !== transport) return;
-  protocol.options.timeout ??= 2000; // the next attempt may reach the same member, and would wait for 20 seconds
   connection.reconnect().catch(() => {}); // it fails only if the program closes the connection
   transport.socket?.destroy(); // nats.js would wait until the member has read all data
 }
@@ -172,6 +189,7 @@ async function leaveIfHung(connection) {
  */
 async function ask({ connection, signal }, subject, request, valid = noMessage) {
   signal?.throwIfAborted();
+  prepareReconnect(connection);
   const slow = setTimeout(leaveIfHung, timeout - 1000, connection);
   const { data } = await connection.request(subject, request ? JSON.stringify(request) : "", { timeout }).finally(() => clearTimeout(slow));
   // A zxid has 64 bits, and a number would round it. Inside a JSON string the quotes are escaped, so data never matches.
@@ -380,6 +398,8 @@ export const subscribe = (connection, name, paths, options) => new Subscription(
 
 /** The arguments of subscribe. Each loop gets its own generator. */
 class Subscription {
+  declared = false; // the consumer has had the paths of this subscription
+
   /**
    * @param {Connection} connection
    * @param {string} name
@@ -462,11 +482,15 @@ class Subscription {
     }
     const marked = old?.metadata?.[gapKey] ?? "";
     let gap = marked === reported ? "" : marked;
-    if (!isDeepStrictEqual(old?.filter_subjects, this.config.filter_subjects)) gap = randomUUID(); // a new or lost consumer, or other paths
+    if (!isDeepStrictEqual(old?.filter_subjects, this.config.filter_subjects)) {
+      if (old && this.declared) throw new Refused(`another process has changed the paths of ${this.options.name}: run one version, or use two names`);
+      gap = randomUUID(); // a new or lost consumer, or other paths
+    }
     if (gap !== marked || !isDeepStrictEqual({ ...old, ...this.config }, old)) {
       const config = { ...old, ...this.config, filter_subject: "", metadata: { ...old?.metadata, [gapKey]: gap } };
       await this.ask("CREATE", { stream_name: this.options.stream, config, action: old ? "update" : "create" });
     }
+    this.declared = true;
     return { gap, pending };
   }
 
@@ -476,9 +500,15 @@ class Subscription {
     const count = Math.max(batch, 1, pool ? 0 : pending);
     const messages = [];
     for await (const message of pull(this.link.connection, `${stream}.${name}`, count)) messages.push(message);
-    if (messages.length > 0 && count > 1 && !pool && (await this.ask("INFO")).num_ack_pending !== messages.length) {
-      this.answer(messages, "-NAK");
-      throw new Error("earlier changes are not acknowledged yet");
+    const ordered = messages.length > 0 && count > 1 && !pool;
+    // A message that the handler does not get may be meant for a process that has changed the paths.
+    if (ordered || messages.some((message) => typeof this.read(message) !== "object")) {
+      const info = await this.ask("INFO");
+      const moved = !isDeepStrictEqual(info.config?.filter_subjects, this.config.filter_subjects);
+      if (moved || (ordered && info.num_ack_pending !== messages.length)) {
+        this.answer(messages, "-NAK");
+        throw new Error(moved ? "the consumer has changed" : "earlier changes are not acknowledged yet");
+      }
     }
     return messages.sort((a, b) => a.streamSequence - b.streamSequence);
   }

@@ -75,6 +75,9 @@ func (s *subscription) declare(ctx context.Context) (gap string, pending int, er
 	}
 	gap = c.Metadata[gapKey]
 	if !slices.Equal(c.FilterSubjects, filters) { // a new or lost consumer, or other paths
+		if info.Config != nil && s.declared {
+			return "", 0, fmt.Errorf("another process has changed the paths of %s: run one version, or use two names: %w", s.name, sdk.CodeBadArguments)
+		}
 		gap = rand.Text()
 	} else if gap == s.reported {
 		gap = ""
@@ -87,6 +90,7 @@ func (s *subscription) declare(ctx context.Context) (gap string, pending int, er
 		c.AckWait, c.MaxDeliver, c.MaxAckPending = ackWait, -1, limit
 		_, err = s.ask(ctx, "CREATE", map[string]any{"stream_name": s.Stream, "config": c, "action": action})
 	}
+	s.declared = s.declared || err == nil
 	return gap, info.Pending, err
 }
 
@@ -107,14 +111,24 @@ func (s *subscription) next(ctx context.Context) (gap string, messages []*nats.M
 	if messages, err = s.pull(ctx, count); err != nil {
 		return "", nil, explain(s.conn, err)
 	}
-	if len(messages) > 0 && count > 1 && !s.Pool {
-		if info, err := s.ask(ctx, "INFO", map[string]any{}); err != nil || info.Pending != len(messages) {
+	if ordered := len(messages) > 0 && count > 1 && !s.Pool; ordered || slices.ContainsFunc(messages, s.bypassesHandler) {
+		info, err := s.ask(ctx, "INFO", map[string]any{})
+		if err == nil && (info.Config == nil || !slices.Equal(info.Config.FilterSubjects, s.filters())) {
+			err = errors.New("the consumer has changed")
+		}
+		if err != nil || ordered && info.Pending != len(messages) {
 			s.answer(messages, "-NAK")
 			return "", nil, cmp.Or(err, errors.New("earlier changes are not acknowledged yet"))
 		}
 	}
 	slices.SortFunc(messages, func(a, b *nats.Msg) int { return cmp.Compare(identityOf(a).sequence, identityOf(b).sequence) })
 	return "", messages, nil
+}
+
+// bypassesHandler reports whether the handler does not get msg, which may be meant for a process that has changed the paths.
+func (s *subscription) bypassesHandler(msg *nats.Msg) bool {
+	change, gap, _ := s.read(msg) // deliver reports the error
+	return gap || change.Kind == 0
 }
 
 func (s *subscription) pull(ctx context.Context, count int) (messages []*nats.Msg, err error) {

@@ -79,6 +79,7 @@ type subscription struct {
 	handle func([]StreamChange) error
 
 	due      time.Time         // the next check of the consumer
+	declared bool              // the consumer has had the paths of this subscription
 	reported string            // the ID of the last gap in the consumer's metadata that OnGap has seen
 	handled  map[identity]bool // the last messages, which come again if an acknowledgement is lost
 }

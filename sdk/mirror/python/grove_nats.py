@@ -417,6 +417,7 @@ class _Subscription:
     batch: int
     stream: str
     config: dict[str, Any]
+    declared: bool = False  # the consumer has had the paths of this subscription
 
     async def __aiter__(self) -> AsyncGenerator[Any, None]:
         handled: set[tuple[int, str]] = set()  # the last messages, which come again if an acknowledgement is lost
@@ -465,12 +466,15 @@ class _Subscription:
             raise Refused(f"{self.name} is not a pull consumer with the ack policy explicit: remove it, or use another name")
         gap = marked = old.get("metadata", {}).get(GAP_KEY, "")
         if old.get("filter_subjects") != self.config["filter_subjects"]:  # a new or lost consumer, or other paths
+            if old and self.declared:
+                raise Refused(f"another process has changed the paths of {self.name}: run one version, or use two names")
             gap = uuid.uuid4().hex
         elif gap == reported:
             gap = ""
         if gap != marked or old | self.config != old:
             config = old | self.config | {"filter_subject": "", "metadata": old.get("metadata", {}) | {GAP_KEY: gap}}
             await self.ask("CREATE", {"stream_name": self.stream, "config": config, "action": "update" if old else "create"})
+        self.declared = True
         return gap, info.get("num_ack_pending", 0)
 
     async def fetch(self, pending: int) -> list[Any]:
@@ -487,9 +491,14 @@ class _Subscription:
         finally:
             with contextlib.suppress(nats.errors.Error):
                 await _watched(connection, inbox.unsubscribe())
-        if messages and count > 1 and not self.pool and (await self.ask("INFO", {})).get("num_ack_pending") != len(messages):
-            await self.answer(messages, b"-NAK")
-            raise _Outdated("earlier changes are not acknowledged yet")
+        ordered = messages and count > 1 and not self.pool
+        # A message that the handler does not get may be meant for a process that has changed the paths.
+        if ordered or not all(isinstance(self.read(message), StreamChange) for message in messages):
+            info = await self.ask("INFO", {})
+            moved = info.get("config", {}).get("filter_subjects") != self.config["filter_subjects"]
+            if moved or (ordered and info["num_ack_pending"] != len(messages)):
+                await self.answer(messages, b"-NAK")
+                raise _Outdated("the consumer has changed" if moved else "earlier changes are not acknowledged yet")
         return sorted(messages, key=_identity)
 
     def read(self, message: Any) -> StreamChange | str | None:
