@@ -504,6 +504,7 @@ func (f *fleet) consume() {
 			}
 			switch want := fmt.Sprintf("grove.created.c%03d", f.taken); {
 			case msg.Subject() == "grove.progress":
+			case msg.Subject() == "grove.snapshot" && isRedelivered(msg): // consumeSnapshot has got it, and its acknowledgement was lost
 			case msg.Subject() > want:
 				f.t.Fatalf("the consumer got %s, want %s", msg.Subject(), want)
 			case msg.Subject() == want:
@@ -513,6 +514,11 @@ func (f *fleet) consume() {
 		}
 		return err
 	})
+}
+
+func isRedelivered(msg jetstream.Msg) bool {
+	meta, err := msg.Metadata()
+	return err == nil && meta.NumDelivered > 1
 }
 
 // messageFiles returns the files in which a server keeps the messages of the replicated stream.
