@@ -184,8 +184,8 @@ func (w *write) multi(ops []sdk.Op) (sdk.Result, sdk.Code) {
 	return sdk.Result{Multi: results}, sdk.OK
 }
 
-// maxWrittenACLBytes limits the ACLs of the nodes that a multi creates or sets. A node counts each time, because the tree and
-// the history read its ACL each time, and a small request can write the same node thousands of times.
+// maxWrittenACLBytes limits the ACLs of the nodes that a multi creates or sets. A node counts each time, because the tree
+// and the history read its ACL each time, and a small request can write the same node thousands of times.
 const maxWrittenACLBytes = 128 << 20
 
 // LimitACLs turns on maxWrittenACLBytes, which belongs to feature level 8. A snapshot does not record that.

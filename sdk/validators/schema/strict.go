@@ -110,7 +110,7 @@ func replaceFormat(s subschema, source map[string]any, fits func(format, text st
 	}
 	s.Format = &jsonschema.Format{Name: name, Validate: func(value any) error {
 		if text, ok := value.(string); ok && !fits(name, text) {
-			return errors.New("Kubernetes refuses it")
+			return errors.New("it is not valid in Kubernetes")
 		}
 		return nil
 	}}

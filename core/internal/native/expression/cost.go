@@ -71,7 +71,7 @@ func (smallParts) EstimateCallCost(_, overload string, target *cost.AstNode, arg
 		a, b := orAssumed(args[0].ComputedSize()), orAssumed(args[1].ComputedSize())
 		sum := larger(a, b)
 		sum.Max = cost.SafeAdd(a.Max, b.Max)
-		return cost.NewCallEstimate(cost.CostEstimate{Max: 1 + sum.Max/bytesPerUnit}, sum)
+		return cost.NewCallEstimate(cost.Estimate{Max: 1 + sum.Max/bytesPerUnit}, sum)
 	case overloads.OptionalValue:
 		return cost.NewCallEstimate(cost.CallCostEstimate, part(*target))
 	case overloads.IndexList, overloads.IndexMap:
