@@ -133,8 +133,17 @@ func TestRetiredByANewMemberOfTheSuccessor(t *testing.T) {
 func TestNotRetiredByOthers(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]func(*testNodes, *testNode, cluster.ID){
-		"a restore at the address of a member": func(c *testNodes, n *testNode, _ cluster.ID) { c.rescue(n) },
-		"the successor of another cluster":     func(c *testNodes, n *testNode, id cluster.ID) { c.rescue(n, id^1<<63) },
+		"a restore at the address of a member": func(c *testNodes, n *testNode, _ cluster.ID) {
+			c.stop(c.nodes[0]) // a newly restored node would yield to their calls
+			c.stop(c.nodes[1])
+			c.rescue(n)
+			c.settle()
+			c.stop(n)
+			for _, n := range c.nodes {
+				c.start(n)
+			}
+		},
+		"the successor of another cluster": func(c *testNodes, n *testNode, id cluster.ID) { c.rescue(n, id^1<<63) },
 		"a rescue at another address": func(c *testNodes, n *testNode, id cluster.ID) {
 			n.host = "rehearsal"
 			c.rescue(n, id)

@@ -23,6 +23,12 @@ func LoadMembers(file string, environ []string) ([]Member, error) {
 	return c.Members, nil
 }
 
+// LoadJoin returns cluster.join from the environment, and from a file unless its name is "".
+func LoadJoin(file string, environ []string) ([]string, error) {
+	_, c, err := loadOnly(file, environ, "cluster.join")
+	return c.Cluster.Join, err
+}
+
 // loadOnly reads the settings whose keys have one of the prefixes: from the environment, and from a file unless its name is
 // "". The other settings keep their defaults, because they may be valid only with the server's flags.
 func loadOnly(file string, environ []string, prefixes ...string) (*loader, Config, error) {

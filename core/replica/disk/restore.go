@@ -29,6 +29,8 @@ type Backup struct {
 	// Name tells backups apart. Members that restore the same backup form one cluster, a new one.
 	Name string
 
+	Implied bool // the operator has named no members, so the node is alone by default
+
 	// Only a rescue sets these.
 	Retires    Retired          // the clusters that the new cluster replaces
 	Configured []cluster.Member // the old value of cluster.members, with which the node may still start
@@ -68,8 +70,22 @@ func createStore(dir string, members []cluster.Member, backup Backup, cipher Cip
 		s.SetCluster(cluster.RestoredID(members, backup.Name)),
 		s.setNumber(keyRestored, uint64(cluster.NewID(members))),
 		s.noteRescue(backup),
+		s.noteImplied(backup),
 		s.Close(),
 	)
+}
+
+func (s *Store) noteImplied(backup Backup) error {
+	if !backup.Implied {
+		return nil
+	}
+	return s.setNumber(keyImplied, 1)
+}
+
+// HasImpliedMembers returns Backup.Implied of a folder that Create has made.
+func (s *Store) HasImpliedMembers() (bool, error) {
+	implied, err := s.number(keyImplied)
+	return implied != 0, err
 }
 
 // RestoredMembers returns the sorted members of a folder that Create has made, until the folder has a marker. For any other

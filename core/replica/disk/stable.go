@@ -26,6 +26,7 @@ var (
 	keyLost        = []byte("GroveLost")      // see lostEntries
 	keyMarked      = []byte("GroveMarked")    // the id in the file cluster.id
 	keyNode        = []byte("GroveNode")      // the name in the file node.id
+	keyImplied     = []byte("GroveImplied")   // 1 for Backup.Implied
 
 	keyLastVoteTerm = []byte("LastVoteTerm") // raft's
 )

@@ -58,13 +58,17 @@ func (j *joiner) begin(conf *raft.Config) error {
 	if len(j.Join) == 0 && !hasLog && len(j.Members) > 1 {
 		return j.prepareBootstrap()
 	}
+	if hasLog {
+		if err := j.refuseSecondCluster(id); err != nil {
+			return err
+		}
+	}
 	if len(j.Join) > 0 {
 		return j.joinOrReturn(hasLog)
 	}
 	if hasLog {
-		err := j.refuseSecondCluster(id)
 		j.Port.AllowRaft()
-		return err
+		return nil
 	}
 	if j.isCalledBack() {
 		return nil // see tryBootstrapOrRejoin

@@ -18,7 +18,7 @@ import (
 //
 // A node that is to run alone listens for a call before it founds a cluster, and waits without a limit if it has had other
 // voters (lastvoters.go). If the first call comes later, the node has a second cluster, and serves no clients for as long as
-// the calls continue.
+// the calls continue. A node that was restored alone does the same, because other machines may have newer files.
 
 // callTime is the longest time between two calls, with the default election timeout. A leader calls every 350 ms. When the
 // leader dies, the first candidate calls within 1.5 s.
@@ -33,7 +33,8 @@ var keyCalled = []byte("GroveCalled")
 
 // SecondClusterText says why a node with a second cluster does not serve, and what the operator can do.
 const SecondClusterText = "this server has started a new cluster, but another cluster counts it as a member. If that cluster has " +
-	"the right data, move this data directory away, and start the server with cluster.join. Otherwise stop that cluster, or remove the member there"
+	"the right data, move this data directory away, and start the server with cluster.join. Otherwise stop that cluster, remove " +
+	"the member there, or give this server another peer address, as a rehearsal needs"
 
 // awaitCall reports whether a member of another cluster calls within callTime.
 func (j *joiner) awaitCall(own cluster.ID) bool {
@@ -42,14 +43,21 @@ func (j *joiner) awaitCall(own cluster.ID) bool {
 		if id := j.Port.LastCaller().Cluster; id != 0 {
 			return id != own
 		}
+		if j.Port.RollCalledWithin(callTime) {
+			return true
+		}
 	}
 	return false
 }
 
-// isCalledBack reports whether a node that would found a cluster of one is a member of a running cluster. A server on
-// loopback without a list of members does not wait for a call, so that it starts at once.
+// startsAtOnce reports whether this node listens for no call first: it is on loopback, and has no list of members.
+func (j *joiner) startsAtOnce() bool {
+	return len(j.Members) == 0 && (j.AnyPort || isLocal(j.Self.Addr)) && !j.hadOtherVoters()
+}
+
+// isCalledBack reports whether a node that would found a cluster of one is a member of a running cluster.
 func (j *joiner) isCalledBack() bool {
-	if len(j.Members) == 0 && (j.AnyPort || isLocal(j.Self.Addr)) && !j.hadOtherVoters() || planted.Is("found-beside-caller") {
+	if j.startsAtOnce() || planted.Is("found-beside-caller") {
 		return false
 	}
 	return j.awaitCall(0) || j.hadOtherVoters()
@@ -104,8 +112,8 @@ func (n *Node) HasSecondCluster() bool { return n.local.hasSecondCluster() }
 
 func (l *local) hasSecondCluster() bool {
 	_, at := l.Port.LastStranger()
-	since := l.newSince.Load()
-	return since != nil && time.Since(*since) < newTime && time.Since(at) < warningTime && len(l.members()) == 1
+	since, called := l.newSince.Load(), time.Since(at) < warningTime || l.Port.RollCalledWithin(warningTime)
+	return since != nil && time.Since(*since) < newTime && called && len(l.members()) == 1
 }
 
 // noteSecondCluster makes the next start look for the caller first.
@@ -116,6 +124,29 @@ func (l *local) noteSecondCluster() {
 			l.log.Warn("cannot note that another cluster calls this server", "error", err)
 		}
 	}
+}
+
+// errRestoredAlone refuses a data directory that each machine of a cluster could serve alone.
+var errRestoredAlone = errors.New("the data directory was restored for this server alone, but the settings name other members: move it " +
+	"away, and restore on each member with 'grove backup restore --for' and its settings. To begin with only this server, name it in " +
+	"--members. To rehearse, use other settings")
+
+// checkRestoredAlone returns an error if a node that was restored alone may not begin its cluster. A rescue expects calls,
+// because the old members call until they retire. Pods have the record of their cluster instead.
+func (j *joiner) checkRestoredAlone(own cluster.ID) error {
+	implied, err := j.Store.HasImpliedMembers()
+	retired, errRetired := j.Store.Retired()
+	isOther := func(addr string) bool { return addr != j.Self.Addr }
+	switch err = errors.Join(err, errRetired); {
+	case err != nil, retired != "", j.Pods != nil:
+		return err
+	case implied && (len(j.Members) > 1 || slices.ContainsFunc(j.Join, isOther)):
+		return errRestoredAlone
+	case !j.startsAtOnce() && j.awaitCall(own):
+		return errors.New(SecondClusterText)
+	}
+	j.newSince.Store(new(time.Now()))
+	return nil
 }
 
 // refuseSecondCluster returns an error if this node had a second cluster in its last run, and the calls continue.

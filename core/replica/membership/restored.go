@@ -70,7 +70,11 @@ func (f *founder) begin() (waits bool, err error) {
 	case len(list) > maxTickets:
 		return false, fmt.Errorf("a restored cluster can begin with %d members, and not with %d", maxTickets, len(list))
 	case len(list) == 1: // the caller writes the marker
-		return false, errors.Join(f.Store.SetCurrentTerm(f.firstTerm()), f.Store.SetCluster(cluster.NewID(list)))
+		id := cluster.NewID(list)
+		if err := f.joiner.checkRestoredAlone(id); err != nil {
+			return false, err
+		}
+		return false, errors.Join(f.Store.SetCurrentTerm(f.firstTerm()), f.Store.SetCluster(id))
 	}
 	f.list, f.place = list, place
 	if f.charter.backup == 0 {

@@ -43,6 +43,19 @@ func (p *Port) LastCaller() (last Caller) {
 	return last
 }
 
+// RollCalledWithin reports whether a restored server has recently asked for this node by its name. It does so before its
+// cluster begins, and so before raft calls.
+func (p *Port) RollCalledWithin(d time.Duration) bool {
+	at := p.rollCall.Load()
+	return at != nil && time.Since(*at) < d
+}
+
+// mayBeRollCall reports whether a request is the greeting of a server without a cluster, whose question the port must read
+// before Start.
+func (p *Port) mayBeRollCall(r Request) bool {
+	return p.notesCallers.Load() && !p.hasStarted() && hasNames(r) && r.After&kindBits == kindRequest && r.Cluster == 0
+}
+
 // isCaller reports whether a request is the greeting of a caller that the port is to note.
 func (p *Port) isCaller(r Request) bool {
 	return p.notesCallers.Load() && !p.RaftAllowed() && hasNames(r) && r.After&kindBits == kindRaft && r.Member.ID == p.self()

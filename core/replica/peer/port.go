@@ -74,9 +74,10 @@ type Port struct {
 	releases    releases
 	idleCalls   idleCalls
 
-	notesCallers atomic.Bool            // see NoteCallers
-	caller       atomic.Pointer[Caller] // see LastCaller
-	started      context.Context        // ends with Start, or with Close
+	notesCallers atomic.Bool               // see NoteCallers
+	caller       atomic.Pointer[Caller]    // see LastCaller
+	rollCall     atomic.Pointer[time.Time] // see RollCalledWithin
+	started      context.Context           // ends with Start, or with Close
 	start        context.CancelFunc
 
 	ctx    context.Context // ends with Close
@@ -253,6 +254,10 @@ func (p *Port) serveRequestOrNames(conn net.Conn) {
 		p.warnUnknown(conn, err)
 	case p.isCaller(r):
 		p.readCaller(conn, r)
+	case p.mayBeRollCall(r):
+		if _, ok := p.acceptNames(conn, r); ok {
+			p.serveRequest(conn)
+		}
 	case r.Kind == RequestJoin && !p.hasStarted():
 		_, _ = conn.Write(appendReply(nil, Reply{Kind: NotLeader})) // the sender asks again in any case
 	case r != releaseRequest && !p.awaitStart():
@@ -322,7 +327,12 @@ func (p *Port) serveRequest(conn net.Conn) {
 		p.warnUnknown(conn, err)
 		return
 	}
-	p.answer(conn, r)
+	if r.Kind == RequestCharter {
+		p.rollCall.Store(new(time.Now()))
+	}
+	if p.awaitStart() {
+		p.answer(conn, r)
+	}
 }
 
 // answer has the handler answer a request, and sends the reply.

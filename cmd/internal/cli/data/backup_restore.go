@@ -82,7 +82,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return explainDamage(from, err)
 			}
-			printWarnings(env.Out, lostProtection(from, target.file != ""))
+			printWarnings(env.Out, lostProtection(from, &target))
 			if target.lists != nil && len(target.members) > 1 {
 				fmt.Fprintf(env.Out.Stderr, "the new cluster has the voters %s, and starts when %d of them are restored and run\n",
 					joinMembers(target.members), len(target.members)/2+1)
@@ -119,7 +119,7 @@ func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline
 	if err != nil {
 		return from, nil, err
 	}
-	from.KeepLeases, from.Configured = keepLeases, to.configured
+	from.KeepLeases, from.Configured, from.Implied = keepLeases, to.configured, to.isImplied()
 	if to.lists != nil {
 		from.ChooseMembers = to.chooseMembers
 	}

@@ -31,6 +31,10 @@ func (t *restoreTarget) checkServer(file string) error {
 		return fmt.Errorf("restore: %s would refuse the data of member %s: restore with --node %s, or set GROVE_NODE__ID if you "+
 			"start the server with another name", server, t.node, node)
 	}
+	if join, _ := config.LoadJoin(file, os.Environ()); len(join) > 0 && t.isImplied() { // LoadMembers reports an error
+		return fmt.Errorf("restore: %s has cluster.join, and would refuse a directory without the other members: restore with "+
+			"'grove backup restore --for %s', or name the voters in --members", server, file)
+	}
 	configured, err := config.LoadMembers(file, os.Environ())
 	if err != nil || len(configured) <= 1 {
 		return err

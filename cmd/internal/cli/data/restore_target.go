@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -27,6 +28,7 @@ type restoreTarget struct {
 	// The member's files give the voters, unless --members does. Then these fields stay empty.
 	lists    [][]cluster.Member // the voters that the files know; the last list is the newest
 	fromInit bool               // 'grove init' has kept the lists current
+	since    time.Time          // the lists lack the voters before this time
 	observer bool               // the member joins the restored voters without data
 	self     cluster.Member
 	join     []string // cluster.join
@@ -36,6 +38,9 @@ func (t *restoreTarget) addFlags(cmd *cobra.Command) {
 	restoreFlags(cmd, &t.dir, &t.node, &t.list)
 	cmd.Flags().StringVar(&t.file, "for", "", "restore for the member with this settings `FILE`, which gives --config, and the defaults of --data, --node and --members")
 }
+
+// isImplied reports whether the member is alone only because no flag names the voters.
+func (t *restoreTarget) isImplied() bool { return t.file == "" && t.list == "" }
 
 // resolve checks the flags, and takes the values that they leave out from the member's settings.
 func (t *restoreTarget) resolve(flags *pflag.FlagSet) (err error) {
@@ -76,7 +81,7 @@ const sameMembersAdvice = "give today's voters in the same --members on every ma
 
 // readVoters takes the voters of the new cluster from the files of 'grove init', or else from cluster.members.
 func (t *restoreTarget) readVoters(cfg config.Config) error {
-	lists, err := clusterdir.VoterLists(t.file)
+	lists, since, err := clusterdir.VoterLists(t.file)
 	if err != nil {
 		return err
 	}
@@ -84,7 +89,7 @@ func (t *restoreTarget) readVoters(cfg config.Config) error {
 	if i := slices.IndexFunc(cfg.Members, func(m config.Member) bool { return m.ID == self.ID }); i >= 0 {
 		self = cfg.Members[i]
 	}
-	t.fromInit, t.observer = lists != nil, cfg.Cluster.Observer
+	t.fromInit, t.since, t.observer = lists != nil, since, cfg.Cluster.Observer
 	t.self, t.join = cluster.Member{ID: self.ID, Addr: self.Addr}, cfg.Cluster.Join
 	switch {
 	case t.fromInit:
@@ -117,13 +122,14 @@ var (
 
 // chooseMembers implements offline.Source.ChooseMembers. All machines must choose the same voters, so it refuses if the
 // backup or the server's note shows that the member's files are outdated.
-func (t *restoreTarget) chooseMembers(saved []cluster.Member) (members, configured []cluster.Member, err error) {
+func (t *restoreTarget) chooseMembers(saved []cluster.Member, at time.Time) (members, configured []cluster.Member, err error) {
 	known := countIn(slices.Concat(t.lists...), saved)
 	joins := len(slices.DeleteFunc(slices.Clone(saved), func(m cluster.Member) bool { return !slices.Contains(t.join, m.Addr) }))
 	isOther := func(m cluster.Member) bool { return !hasID(t.members, m.ID) }
 	switch {
 	case t.fromInit && (t.knows(saved) || known == 0): // 0: the backup of another cluster
 	case t.fromInit && known == len(saved) && 2*known > len(t.members): // the backup was saved between two changes
+	case t.fromInit && at.Before(t.since): // the backup is older than the lists
 	case t.fromInit:
 		return nil, nil, t.refuse("the backup", saved)
 
@@ -133,8 +139,12 @@ func (t *restoreTarget) chooseMembers(saved []cluster.Member) (members, configur
 		t.members, t.configured = saved, nil // the members try both addresses of a voter that has moved
 	case slices.Contains(saved, t.self) && (len(t.join) > 0 || len(t.members) > 1):
 		t.members = saved
-	case joins == len(t.join) && 2*joins > len(saved) && !hasID(saved, t.node):
-		t.members = saved // this member was the first to join after the backup
+	case joins == len(t.join) && 2*joins > len(saved) && !hasID(saved, t.node): // the first to join after the backup
+		if last, _, _ := t.lastVoters(); countIn(last, saved) == 0 { // so nothing shows that those voters are left
+			return nil, nil, fmt.Errorf("%w. If %d of the backup's voters are left and can be restored, start %s without a restore instead",
+				t.refuse("the backup", saved), len(saved)/2+1, t.node)
+		}
+		t.members = saved
 		err = fmt.Errorf("%s %w: it joins when %d of the backup's voters %s are restored and run. Then remove those that are gone "+
 			"with 'grove member remove'", t.node, errJoinsLater, len(saved)/2+1, joinMembers(saved))
 	default:
@@ -143,11 +153,16 @@ func (t *restoreTarget) chooseMembers(saved []cluster.Member) (members, configur
 	return t.members, t.configured, cmp.Or(t.checkLastVoters(), err)
 }
 
+// lastVoters reads the server's note.
+func (t *restoreTarget) lastVoters() (voters []cluster.Member, file string, err error) {
+	file = config.LastVotersFile(t.file, t.node)
+	lists, err := clusterdir.ReadVoterLists(file)
+	return clusterMembers(slices.Concat(lists...)), file, err
+}
+
 // checkLastVoters compares the new cluster with the server's note, which can be newer than the backup.
 func (t *restoreTarget) checkLastVoters() error {
-	file := config.LastVotersFile(t.file, t.node)
-	lists, err := clusterdir.ReadVoterLists(file)
-	last := clusterMembers(slices.Concat(lists...))
+	last, file, err := t.lastVoters()
 	if left := countIn(last, t.members); left == 0 || t.fromInit && t.knows(last) || !t.fromInit && 2*left > len(t.members) {
 		return err
 	}
@@ -161,8 +176,12 @@ func (t *restoreTarget) knows(voters []cluster.Member) bool {
 }
 
 func (t *restoreTarget) refuse(source string, voters []cluster.Member) error {
-	return fmt.Errorf("%w: copy the member's current directory from grove-cluster, or %s. The files have --members %s, and %s has --members %s",
-		errOtherMembers, sameMembersAdvice, joinMembers(t.lists[len(t.lists)-1]), source, joinMembers(voters))
+	cure := "copy the member's current directory from grove-cluster"
+	if !t.fromInit {
+		cure = "let 'grove init configure' write the file voters ('grove manual upgrade-notes'), and " + cure
+	}
+	return fmt.Errorf("%w: before you start any member, %s, or %s. The files have --members %s, and %s has --members %s",
+		errOtherMembers, cure, sameMembersAdvice, joinMembers(t.lists[len(t.lists)-1]), source, joinMembers(voters))
 }
 
 func hasID(list []cluster.Member, id string) bool {

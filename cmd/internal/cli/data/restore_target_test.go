@@ -25,10 +25,11 @@ const (
 type keptDirectory struct {
 	*testing.T
 	clusterdir.Options
+	saved time.Time // of the backups
 }
 
 func initCluster(t *testing.T, hosts ...string) keptDirectory {
-	k := keptDirectory{t, clusterdir.Options{Dir: t.TempDir(), Now: time.Now(), Until: time.Now().Add(time.Hour)}}
+	k := keptDirectory{t, clusterdir.Options{Dir: t.TempDir(), Now: time.Now(), Until: time.Now().Add(time.Hour)}, time.Now().Add(time.Minute)}
 	_, err := clusterdir.Create(k.Options, hosts)
 	k.must(err)
 	return k
@@ -78,7 +79,7 @@ func (k keptDirectory) expect(dir, saved, want string) {
 	k.must(errors.Join(err, cmd.Flags().Set("for", filepath.Join(dir, "koanf.yaml"))))
 	if err = target.resolve(cmd.Flags()); err == nil && !target.observer {
 		if err = target.checkServer(target.file); err == nil {
-			_, _, err = target.chooseMembers(clusterMembers(voters))
+			_, _, err = target.chooseMembers(clusterMembers(voters), k.saved)
 		}
 	}
 	got := joinMembers(target.members)
@@ -163,14 +164,38 @@ func TestRestoreAfterOneReplacementWithoutTheFileOfVoters(t *testing.T) {
 	k.replace("n3", "n4=d")
 	n4 := k.install("n4")
 	k.must(errors.Join(os.Remove(filepath.Join(n1, "voters")), os.Remove(filepath.Join(n4, "voters"))))
-	for range 2 {
+	for _, want := range []string{"If 2 of the backup's voters are left", "n4 needs no restore"} { // only the note shows that they are
 		k.expect(n1, today, today)
 		k.expect(n4, today, today)
 		k.expect(n1, founders, founders)
-		k.expect(n4, founders, "n4 needs no restore")
+		k.expect(n4, founders, want)
 		k.note(n1, "n1", today)
 		k.note(n4, "n4", today)
 	}
+}
+
+// Release 0.9.0 has grown a cluster from one member, and has replaced two. No file has the voters of the backup.
+func TestRestoreOfABackupThatIsOlderThanTheFileOfVoters(t *testing.T) {
+	k := initCluster(t, "a")
+	k.add("n2=b", false)
+	k.add("n3=c", false)
+	k.replace("n2", "n4=d")
+	k.replace("n3", "n5=e")
+	for _, dir := range []string{k.member("n1"), k.member("n4"), k.member("n5"), filepath.Join(k.Dir, "authority")} {
+		k.must(os.Remove(filepath.Join(dir, "voters")))
+	}
+	k.saved = k.Now.Add(-time.Second)
+	k.expect(k.install("n5"), founders, "let 'grove init configure' write")
+	k.expect(k.member("n5"), founders, replaced)
+	for range 2 {
+		k.change(func(*clusterdir.Folder) error { return nil })
+		for _, id := range []string{"n1", "n4", "n5"} {
+			k.expect(k.install(id), founders, replaced)
+		}
+		k.Now = k.Now.Add(time.Minute)
+	}
+	k.saved = k.saved.Add(2 * time.Second)
+	k.expect(k.install("n1"), "n1=a:2888,n6=f:2888,n7=g:2888", outdated)
 }
 
 // note writes what the server of the member in dir notes about its cluster.

@@ -125,7 +125,7 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 			if members, err = restoredMembers(node, list); err != nil {
 				return err
 			}
-			return (&restoreTarget{dir: dir, node: node, members: members}).checkServer(keys.config)
+			return (&restoreTarget{dir: dir, node: node, list: list, members: members}).checkServer(keys.config)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if keeper != "" {
@@ -134,9 +134,10 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 			if from.Data != "" {
 				return cli.Fail(restoreZooKeeper(cmd.Context(), out, from, dir, node, members, keys))
 			}
-			source, _, err := restoreFolder(cmd.Context(), env, args[0], offline.Moment{}, 0, &restoreTarget{dir: dir, node: node, members: members}, keys, false)
+			target := &restoreTarget{dir: dir, node: node, list: list, members: members}
+			source, _, err := restoreFolder(cmd.Context(), env, args[0], offline.Moment{}, 0, target, keys, false)
 			if err == nil {
-				printWarnings(out, lostProtection(source, false))
+				printWarnings(out, lostProtection(source, target))
 			}
 			return cli.Fail(err)
 		},

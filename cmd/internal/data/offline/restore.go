@@ -20,7 +20,7 @@ func (s Source) Restore(dir, node string, members []cluster.Member) error {
 	if s.ChooseMembers != nil {
 		reached, err := s.reach(Moment{})
 		if err == nil {
-			members, s.Configured, err = s.ChooseMembers(reached.voters)
+			members, s.Configured, err = s.ChooseMembers(reached.voters, reached.Time)
 		}
 		if err != nil {
 			return err
@@ -38,7 +38,7 @@ func (s Source) RestoreAt(until Moment, dir, node string, members []cluster.Memb
 		return reached, err
 	}
 	if s.ChooseMembers != nil {
-		if members, s.Configured, err = s.ChooseMembers(reached.voters); err != nil {
+		if members, s.Configured, err = s.ChooseMembers(reached.voters, reached.Time); err != nil {
 			return reached, err
 		}
 	}
@@ -60,7 +60,7 @@ func (s Source) restore(dir, node string, members []cluster.Member, end *Reached
 	if err := head.refuseClearText(s.Keys, "the data directory would not be encrypted: "+advice+", or else"); err != nil && s.Keys.FolderCipher() == nil {
 		return err
 	}
-	backup := disk.Backup{Index: head.Index, Term: head.Term, Entries: p.entries(), Name: sum, Configured: s.Configured}
+	backup := disk.Backup{Index: head.Index, Term: head.Term, Entries: p.entries(), Name: sum, Configured: s.Configured, Implied: s.Implied}
 	if end != nil {
 		backup.Name = fmt.Sprintf("%s %d %d", sum, end.index, end.records) // other ends are other clusters
 	}

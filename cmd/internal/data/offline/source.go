@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/mattn/go-isatty"
 
@@ -28,9 +29,11 @@ type Source struct {
 
 	Configured []cluster.Member // cluster.members, with which a restored member may start although the restore lists others
 
-	// ChooseMembers, unless it is nil, gets the voters of the old cluster. It returns the members of the new cluster and
-	// the value for Configured, or refuses the restore.
-	ChooseMembers func(voters []cluster.Member) (members, configured []cluster.Member, err error)
+	Implied bool // see disk.Backup.Implied
+
+	// ChooseMembers, unless it is nil, gets the voters of the old cluster, and the time of its state. It returns the members
+	// of the new cluster and the value for Configured, or refuses the restore.
+	ChooseMembers func(voters []cluster.Member, at time.Time) (members, configured []cluster.Member, err error)
 
 	piped []byte // the whole backup, because readers go through it several times; nil for a file or a folder
 

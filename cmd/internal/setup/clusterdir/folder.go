@@ -70,6 +70,7 @@ type Folder struct {
 	sasl, nats           passwordFile
 	etcd                 etcdClients
 	voterLists           [][]config.Member // the content of votersFile
+	votersSince          time.Time         // voterLists lacks the lists before this time; zero: it has all
 
 	warnings []string
 }
