@@ -213,6 +213,7 @@ async def with_account(grove: str, folder: pathlib.Path, ports: list[str], comma
             "user add ann",
             "user add web --password p@ssword",
             f"space add app {ROOT} --owner ann",
+            f"setacl --recursive {ROOT} world:anyone:cdrwa",  # the nodes are older than the space, and private
             f"role add app.reader {ROOT}:r",
             "user grant web app.reader",
             f"create --acl sasl:ann:cdrwa {ROOT}/private secret",
