@@ -274,6 +274,8 @@ type keyGet struct {
 	login  *readerLogin
 	outage *sdk.OutageSignal
 	parts  []sdk.KeySpan // that the client's roles allowed at the last call of authorize
+
+	onlySpaces bool // the client may not list the node above the range, which is only the way to its spaces
 }
 
 // authorize brings the client's rights up to date, and returns the error that ends the call. The caller holds the state.
@@ -287,7 +289,12 @@ func (g *keyGet) authorize(s *fsm.State) error {
 		return fmt.Errorf("%w: the client's roles do not let it read these keys", sdk.CodeNoAuth)
 	}
 	g.parts = parts
-	if len(parts) > 0 && !fsm.ShowsSpan(s, who, g.root, sdk.KeySpan{Start: parts[0].Start, End: parts[len(parts)-1].End}) {
+	var span sdk.KeySpan
+	if len(parts) > 0 {
+		span = sdk.KeySpan{Start: parts[0].Start, End: parts[len(parts)-1].End}
+	}
+	g.onlySpaces = len(parts) > 0 && !fsm.ShowsSpan(s, who, g.root, span)
+	if g.onlySpaces && (span.Single() || !tree.LeadsToSpace(s.Tree, who, g.root.Parent(span.Prefix()))) {
 		return fmt.Errorf("%w: an ACL does not let the client read these keys", sdk.CodeNoAuth)
 	}
 	g.reader.waits.Track(s.Tree, g.root)
@@ -338,6 +345,9 @@ func (g *keyGet) wait(ctx context.Context) (err error) {
 
 // shows reports whether the client may read a key, which may have been deleted. The caller holds the state.
 func (g *keyGet) shows(s *fsm.State, key string) bool {
+	if g.onlySpaces && s.Accounts.SpaceOf(g.root.Path(key)) == nil {
+		return false
+	}
 	return fsm.ShowsKey(s, g.login.who, g.root.Path(key), true) && (g.Query.Revision <= 0 ||
 		accounts.Listed(nil).IgnoresACLs(s.Accounts, g.login.who, g.root) ||
 		s.DeletedKeysShow(g.login.who, g.root, sdk.KeySpan{Start: key}, g.Query.Revision))

@@ -548,6 +548,18 @@ func TestGetKeysOmitsHiddenKeys(t *testing.T) {
 	})
 }
 
+func TestGetKeysPassesAClosedRootToTheOwnSpace(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openShop(t)
+		w.root.must(setACLOf("/etcd", sdk.ACL{Identity: sdk.Anyone}))
+		all := sdk.KeyRequest{Span: sdk.KeyPrefix("")}
+		w.readsKeys(w.login("ruby"), all, "/shop/price=2")
+		w.readsKeys(w.login("bill"), all, sdk.CodeNoAuth)
+		w.root.must(setACLOf("/etcd", sdk.ACL{Perms: sdk.PermWrite, Identity: sdk.Anyone}))
+		w.readsKeys(w.login("ruby"), all, sdk.CodeNoAuth)
+	})
+}
+
 func TestGetKeysBoundsItsResult(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := openShop(t)

@@ -25,6 +25,12 @@ func (r reader) passes(at number, path string, kind sdk.OpKind) bool {
 	return r.onlyPasses(at, path) && (path == rootPath || len(r.spacesBelow(path)) > 0)
 }
 
+// LeadsToSpace reports whether a client may list a closed node only because it has a role in a space below that node.
+func LeadsToSpace(t *Tree, who []sdk.Identity, path string) bool {
+	r, at := reader{t, who}, t.nodes.find(path)
+	return at != 0 && r.onlyPasses(at, path) && len(r.spacesBelow(path)) > 0
+}
+
 // onlyPasses reports whether a node has the entry of a closed root, and no entry that lets the reader read.
 func (r reader) onlyPasses(at number, path string) bool {
 	acl := r.tree.nodes.entries(r.tree.nodes.at(at))
