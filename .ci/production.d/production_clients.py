@@ -130,7 +130,8 @@ class Clients:
             assert self.consumer.poll() is None, "the consumer has exited"
             return set(found(rf"^\w+ {LOG}/(\d+) ", "consumer.log"))
 
-        wait(lambda: writes[-1] in consumed(), f"the consumer gets {LOG}/{writes[-1]}")
+        # The last write may be in a gap, for which the library calls on_gap instead of delivering the snapshot.
+        wait(lambda: max(map(int, consumed()), default=0) >= int(writes[-1]), f"the consumer reaches {LOG}/{writes[-1]}")
         skipped, gaps = set(writes[self.consumed:]) - consumed(), len(found("^changes may be missing", "consumer.log"))
         assert not skipped or gaps > self.gaps, f"the consumer has missed {sorted(skipped)} without a gap"
         self.consumed, self.gaps = len(writes), gaps
