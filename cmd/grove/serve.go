@@ -47,6 +47,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			load := func() (config.Config, error) {
 				return config.Load(config.Sources{File: file, Environ: os.Environ(), Flags: flags})
 			}
+			isShared := file == "" && cmd.Flags().Changed("data.dir") // as when several servers start beside one koanf.yaml
 			file = cmp.Or(file, config.DefaultFile(), imageFile()) // so that a reload fails if the file is gone, and does not stop all frontends
 			cfg, err := load()
 			if err != nil {
@@ -56,7 +57,9 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			options := server.Options{
 				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.Time, Reload: load, Hangups: hangups,
 				ReloadSocket: reloadsocket.Path(os.Getpid()), ReadySocket: reloadsocket.ReadyPath(), OwnsProcess: out.Stderr == os.Stderr,
-				VotersFile: config.LastVotersFile(file, cfg.NodeID),
+			}
+			if !isShared {
+				options.VotersFile = config.LastVotersFile(file, cfg.NodeID)
 			}
 			if machineFile != "" {
 				faulty, err := machine.Follow(cmd.Context(), machineFile)
