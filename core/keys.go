@@ -132,13 +132,19 @@ func (r *keyReader) read(ctx context.Context, call keyRead) (result *sdk.KeyResu
 }
 
 // maxResult returns the bytes that the result of a transaction may take. A delete can copy half of its values into the
-// history, while the reply still keeps them all.
+// history, and a put all of the value that it replaces, while the reply still keeps them.
 func (r *keyReader) maxResult(txn *sdk.KeyTxn) int {
 	bytes := r.memory.maxRead()
+	withHistory := bytes
 	for step := range txn.Steps {
-		if step.Kind == sdk.KeyDelete && store.Get(r.store, (*fsm.State).HasHistory) {
-			return bytes / 3 * 2
+		if step.Kind == sdk.KeyDelete {
+			withHistory = min(withHistory, bytes/3*2)
+		} else if step.Kind == sdk.KeyPut {
+			withHistory = bytes / 2
 		}
+	}
+	if withHistory < bytes && store.Get(r.store, (*fsm.State).HasHistory) {
+		return withHistory
 	}
 	return bytes
 }
