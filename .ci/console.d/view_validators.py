@@ -132,6 +132,18 @@ def chooses_format(page: Page, api: Api) -> None:
     page.lacks(".rules")
 
 
+def accepts_weak_rule(page: Page, api: Api) -> None:
+    """The form saves a rule that checks less than it seems to only with its box ticked."""
+    api.create(RULE, json.dumps({"paths": ["/ports/*"], "format": "json", "schema": {"type": "integer", "maxLength": 5}}))
+    page.click("Edit", ".rules")
+    page.click("Save in mode enforce", "dialog")
+    page.sees("dialog .error", "allow_weak")
+    page.press("dialog [name=allow_weak]")
+    page.finish("Save in mode enforce")
+    api.send("DELETE", f"node?path={RULE}")
+    page.lacks(".rules")
+
+
 def shows_warnings(page: Page, api: Api) -> None:
     """A rule in mode warn accepts a write, and the page shows its reason."""
     api.create(RULE, json.dumps({"paths": ["/deploy/*"], "cel": "new.replicas <= 10", "message": "<i>so many"}))
@@ -152,4 +164,4 @@ def shows_warnings(page: Page, api: Api) -> None:
     api.send("DELETE", f"node?path={RULE}")
 
 
-CHECKS = (writes_rules, keeps_keys, chooses_format, shows_warnings)
+CHECKS = (writes_rules, keeps_keys, chooses_format, accepts_weak_rule, shows_warnings)

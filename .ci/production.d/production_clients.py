@@ -132,7 +132,10 @@ class Clients:
 
         # The last write may be in a gap, for which the library calls on_gap instead of delivering the snapshot.
         wait(lambda: max(map(int, consumed()), default=0) >= int(writes[-1]), f"the consumer reaches {LOG}/{writes[-1]}")
-        skipped, gaps = set(writes[self.consumed:]) - consumed(), len(found("^changes may be missing", "consumer.log"))
+        received = consumed()
+        last = max(map(int, received))
+        writes = [write for write in acknowledged() if int(write) <= last]  # a gap can cover writes since the caller's list
+        skipped, gaps = set(writes[self.consumed:]) - received, len(found("^changes may be missing", "consumer.log"))
         assert not skipped or gaps > self.gaps, f"the consumer has missed {sorted(skipped)} without a gap"
         self.consumed, self.gaps = len(writes), gaps
 

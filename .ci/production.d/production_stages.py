@@ -132,7 +132,8 @@ comes '…of another cluster uses this prefix…'"""
         assert re.search("^leader: +n[24]", status, re.MULTILINE) and "no quorum" not in status, status
 
         inspect, rescue, _ = guide("rescue", "Rescue one member")
-        n1.run(f"{inspect}{rescue.split(' --stopped')[0].strip()} && exit 1\ncomes '…may be running behind a network partition…'")
+        unconfirmed = rescue.split(" --stopped")[0].strip()
+        n1.run(f"{inspect}{unconfirmed} && exit 1\ncomes '…may be running behind a network partition…'")
         n1.run(renamed(rescue, {"n3": "n1", "n1,n2": "n2,n3,n4"}))  # Its settings still name n3.
         n1.reconnect()
         self.desk.run("grove member remove n1")  # "Undo a mistaken rescue" says this in words
