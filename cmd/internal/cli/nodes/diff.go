@@ -104,9 +104,6 @@ func diffVersions(ctx context.Context, out *cli.Output, c *client.Client, path s
 	if err != nil {
 		return false, adviseNumber(err)
 	}
-	if out.JSON {
-		return !compared.Equal, out.PrintJSON(map[string]any{"path": path, "equal": compared.Equal, "diff": compared.Diff})
-	}
 	return !compared.Equal, printComparison(out.Stdout, path, compared)
 }
 
