@@ -23,10 +23,12 @@ build_grove() {
 # source_of VERSION prints a directory with the source of a release.
 source_of() { .ci/source-of "$(grep -F " $1 " .ci/releases | cut -d ' ' -f 1)"; }
 
-# released_image VERSION: loads the image of a release, and prints its name.
+# released_image: loads the image of the last release, and prints its name.
 released_image() {
-  [ -e "$IMAGES/$1.tar" ] || build_grove "$(source_of "$1")" "$1-test" "$IMAGES/$1.tar" >&2
-  load_image "$IMAGES/$1.tar"
+  local last
+  last=$(tail -n 1 .ci/releases | cut -d ' ' -f 2)
+  [ -e "$IMAGES/$last.tar" ] || build_grove "$(source_of "$last")" "$last-test" "$IMAGES/$last.tar" >&2
+  load_image "$IMAGES/$last.tar"
 }
 
 # make_image NAME DIRECTORY [BASE.tar]: loads an image with the files of the directory, and prints its name with the tag.
