@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -39,7 +38,7 @@ var (
 func openSessions(t *testing.T, s *server, release, today *version, validator string) *clients {
 	t.Helper()
 	c := &clients{t: t, server: s, release: release, today: today, ann: s.dial(annsLogin), bob: s.dial(), super: s.dial(super)}
-	s.command(release, "history", "on", "/config", "--keep", "50", "--age", "30d")
+	s.command(release, "history", "on", "/config", "--keep", "50", "--age", "36500d")
 	limits := filepath.Join(t.TempDir(), "limits.txt")
 	if err := os.WriteFile(limits, []byte("/refused/* 0\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -60,7 +59,6 @@ func openSessions(t *testing.T, s *server, release, today *version, validator st
 		{c.bob, "/shared", nil, sdk.ModePersistent, []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Anyone},
 			{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "ip", ID: "127.0.0.0/8"}}, {Perms: sdk.PermWrite, Identity: sdk.Identity{Scheme: "x509", ID: "CN=ann"}}}},
 		{c.bob, "/queue", nil, sdk.ModePersistent, nil},
-		{c.bob, "/large", slices.Repeat([]byte("grove "), 100_000), sdk.ModePersistent, nil},
 		{c.bob, "/container", nil, sdk.ModeContainer, nil},
 		{c.bob, "/container/child", nil, sdk.ModePersistent, nil},
 		{c.bob, "/limited", nil, sdk.ModePersistent, nil},
@@ -76,7 +74,7 @@ func openSessions(t *testing.T, s *server, release, today *version, validator st
 	}
 	must(t, answered(t, func() error { return errorOf(c.ann.SetACL(t.Context(), "/private", annsOwn, 0)) }, sdk.CodeBadVersion))
 	multi := []sdk.Op{
-		{Kind: sdk.OpCreateTTL, Path: "/lasting", ACL: sdk.OpenACL(), Mode: sdk.ModeTTL, TTL: time.Hour.Milliseconds()},
+		{Kind: sdk.OpCreateTTL, Path: "/lasting", ACL: sdk.OpenACL(), Mode: sdk.ModeTTL, TTL: 1<<40 - 1},
 		{Kind: sdk.OpCreate, Path: "/multi", Data: []byte("1"), ACL: sdk.OpenACL()},
 		{Kind: sdk.OpSetData, Path: "/multi", Data: []byte("2"), Version: 0},
 		{Kind: sdk.OpCheck, Path: "/multi", Version: 1},
@@ -101,6 +99,10 @@ func (c *clients) goOn() {
 	}
 	_, _, watch, err := c.ann.GetW(ctx, "/watched")
 	c.want("a watch", err == nil, err)
+
+	// A large node.
+	large := sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprint("/large", c.rounds), Data: slices.Repeat([]byte("grove "), 100_000), ACL: sdk.OpenACL()}
+	must(c.t, do(c.t, c.bob, large, sdk.CodeNodeExists))
 
 	// Permissions.
 	_, _, err = c.bob.Get(ctx, "/private")

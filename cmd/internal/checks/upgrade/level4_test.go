@@ -113,7 +113,9 @@ func (d *level4) goOn(s *server) {
 	s.t.Logf("round %d: %s runs %s", d.shop.rounds+1, s.ID, s.version.name)
 	d.shop.goOn(s)
 	d.keys.goOn(s)
-	checkEncrypted(s.t, s.Dir)
+	if slices.Contains(s.settings, "--data.key_file="+s.keyFile()) {
+		checkEncrypted(s.t, s.Dir)
+	}
 }
 
 // restore lets the clients continue at a copy of a server, which another program has restored.

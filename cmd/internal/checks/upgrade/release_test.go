@@ -39,9 +39,6 @@ func notApplicable() (tests []string) {
 	for level := *levelOfRelease + 1; level <= core.FeatureLevel; level++ {
 		tests = append(tests, fmt.Sprint("^TestLevel", level))
 	}
-	if *levelOfRelease >= 7 { // the release keeps its streams within the present limit, so they get no exemption
-		tests = append(tests, "^TestLevel5FullStreams$")
-	}
 	if *levelOfRelease == core.FeatureLevel {
 		tests = append(tests, "^TestConfirmedUpgrade$")
 	}
@@ -76,6 +73,9 @@ func (v *version) restoreCommand(args ...string) []string {
 	if v.source == sourceOfToday || *levelOfRelease >= 6 {
 		args = append(args, "--keep-leases")
 	}
+	if v.source != sourceOfToday && *levelOfRelease < 3 {
+		return append([]string{"snapshot", "restore"}, args...)
+	}
 	return append([]string{"backup", "restore"}, args...)
 }
 
@@ -99,9 +99,6 @@ var built string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if flag.Lookup("test.list").Value.String() == "" && (*sourceOfRelease == "" || *levelOfRelease == 0) {
-		log.Fatal("these tests need the flags -release and -level: run .ci/upgrade")
-	}
 	leftOut := notApplicable()
 	if byUser := flag.Lookup("test.skip").Value.String(); byUser != "" {
 		leftOut = append(leftOut, byUser)
@@ -116,32 +113,59 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
-// versions builds the programs of both versions, once for all tests. Those of the release stay beside its source.
-var versions = sync.OnceValues(func() (both [2]*version, err error) {
+var commonFlags = []string{"--cluster.compare=100ms", "--listen.http=127.0.0.1:0"}
+
+// buildToday builds this version once for all tests, unless the variable GROVE names its program.
+var buildToday = sync.OnceValues(func() (today *version, err error) {
 	if built, err = os.MkdirTemp("", "grove-upgrade-*"); err != nil {
-		return both, err
+		return nil, err
+	}
+	today = &version{name: "this version", source: sourceOfToday, bin: built, flags: commonFlags}
+	if program := os.Getenv("GROVE"); program != "" {
+		return today, os.Symlink(program, today.grove())
+	}
+	return today, today.build(nil, "", "./cmd/grove")
+})
+
+func thisVersion(t *testing.T) *version {
+	t.Helper()
+	today, err := buildToday()
+	if err != nil {
+		t.Fatal("build: ", err)
+	}
+	return today
+}
+
+// releaseAt describes the release with the folders of its source and its programs.
+func releaseAt(source, bin string) *version {
+	release := &version{name: "the release", source: source, bin: bin}
+	if !firstRelease() { // 0.1.0 does not compare the data of members, and has no HTTP port
+		release.flags = commonFlags
+	}
+	return release
+}
+
+// buildRelease builds the programs of the release once for all tests. They stay beside its source.
+var buildRelease = sync.OnceValues(func() (*version, error) {
+	if *sourceOfRelease == "" || *levelOfRelease == 0 {
+		return nil, errors.New("this test needs the flags -release and -level: run .ci/upgrade")
 	}
 	source, err := filepath.Abs(*sourceOfRelease)
 	if err != nil {
-		return both, err
+		return nil, err
 	}
-	release := &version{name: "the release", source: source, bin: filepath.Join(source, "bin")}
-	today := &version{name: "this version", source: sourceOfToday, bin: built, flags: []string{"--cluster.compare=100ms", "--listen.http=127.0.0.1:0"}}
-	if !firstRelease() { // 0.1.0 does not compare the data of members, and has no HTTP port
-		release.flags = today.flags
-	}
-	return [2]*version{release, today}, errors.Join(
+	release := releaseAt(source, filepath.Join(source, "bin"))
+	return release, errors.Join(
 		release.build(nil, "", "./cmd/grove", "./examples/nats-worker"),
-		release.build([]string{"GOOS=wasip1", "GOARCH=wasm"}, "size.wasm", "-buildmode=c-shared", "./examples/validators/size"),
-		today.build(nil, "", "./cmd/grove"))
+		release.build([]string{"GOOS=wasip1", "GOARCH=wasm"}, "size.wasm", "-buildmode=c-shared", "./examples/validators/size"))
 })
 
 // programs gives both versions.
 func programs(t *testing.T) (release, today *version) {
 	t.Helper()
-	both, err := versions()
+	release, err := buildRelease()
 	if err != nil {
 		t.Fatal("build: ", err)
 	}
-	return both[0], both[1]
+	return release, thisVersion(t)
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -52,7 +51,7 @@ func manage(t *testing.T, k *client.Client, request access.Request, applied ...e
 
 // newToken has the server's own program make a token.
 func (s *server) newToken(args ...string) string {
-	return strings.TrimSpace(s.command(s.version, append([]string{"token", "create"}, args...)...))
+	return strings.TrimSpace(s.command(s.version, append([]string{"token", "create", "--ttl", "3650d"}, args...)...))
 }
 
 // openShop adds the space and its accounts, and a space that it removes again.
@@ -116,7 +115,7 @@ func (d *shop) goOn(s *server) {
 	d.rounds++
 	password, err := access.HashPassword("owner", ownersPassword(d.rounds), true)
 	must(t, err)
-	replace := access.Request{Do: access.ChangeAccount, Name: "owner", Password: password, KeepOld: time.Hour.Milliseconds()}
+	replace := access.Request{Do: access.ChangeAccount, Name: "owner", Password: password, KeepOld: access.MaxTTL}
 	manage(t, admin, access.Request{Do: access.ChangeAccount, Name: "owner", DropOld: true})
 	manage(t, admin, replace, sdk.CodeBadArguments)
 	manage(t, admin, access.Request{Do: access.RevokeToken, Name: access.TokenID(access.HashToken(d.limited))}, sdk.CodeNoNode)

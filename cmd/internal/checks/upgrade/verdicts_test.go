@@ -93,6 +93,7 @@ func TestLevel4Verdicts(t *testing.T) {
 	s.start(release)
 	s.awaitReleaseLevel()
 	storeRules(s)
+	storeBanningModule(s, storedRule{name: "module"})
 	want := correctVerdicts(t, recordVerdicts(s))
 	for _, rule := range storedRules {
 		seen := make(map[bool]bool)
@@ -122,7 +123,7 @@ func TestLevel4Verdicts(t *testing.T) {
 	compare("after")
 }
 
-// storeRules adds the accounts, the space, the nodes and the rules.
+// storeRules adds the accounts, the space, the nodes and the rules, except the module.
 func storeRules(s *server) {
 	t, root := s.t, s.dial(super)
 	manage(t, root, access.Request{Do: access.AddSpace, Name: "team", Path: "/team"})
@@ -145,8 +146,7 @@ func storeRules(s *server) {
 		create(team, rule.path(), rule.old)
 		text := fmt.Sprintf(`{"paths": ["%s", "%[1]s/*"], %s}`, rule.path(), rule.keys)
 		switch {
-		case rule.keys == "":
-			storeBanningModule(s, rule)
+		case rule.keys == "": // see storeBanningModule
 		case strings.HasPrefix(rule.name, "team:"):
 			create(team, "/grove/validators/"+rule.name, text)
 		default:
@@ -214,7 +214,7 @@ func verdictOf(t *testing.T, k *client.Client, op sdk.Op) (verdict string) {
 		switch text := fmt.Sprint(err); {
 		case errors.Is(err, sdk.CodeBadVersion):
 			verdict = "accepted"
-		case strings.Contains(text, "not compiled on this server yet"):
+		case isCompiling(err):
 		case strings.Contains(text, "validator failed"):
 			verdict = "failed"
 		case strings.Contains(text, "refused by"):
