@@ -158,7 +158,7 @@ part_guests() { once .ci/guests; }
 part_install() { repeatable .ci/install; }
 part_keeper() { once .ci/keeper; }
 part_kubernetes() { .ci/step 7200 .ci/kubernetes; } # as long as its node lives
-part_last-release() { once .ci/upgrade last; }
+part_last-release() { once .ci/upgrade quick; }
 part_long-simulation() { once .ci/simulation; }
 part_manual() { once .ci/manual; }
 part_measurements() { once .ci/manual .ci/manual.d/measurements.md; }

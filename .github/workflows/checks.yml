@@ -52,7 +52,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # .ci/upgrade builds the earlier releases from the history
+          fetch-depth: 0 # .ci/upgrade builds the last release from the history
           persist-credentials: false
 
       - uses: actions/setup-go@v6

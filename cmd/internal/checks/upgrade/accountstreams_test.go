@@ -51,7 +51,7 @@ func TestLevel7AccountStreams(t *testing.T) {
 	}
 
 	restored := newServer(t, "n1")
-	first.command(today, today.restoreCommand(backup, "--data", restored.Dir, "--members", "n1="+restored.Peer)...)
+	first.command(today, restoreCommand(backup, "--data", restored.Dir, "--members", "n1="+restored.Peer)...)
 	restored.start(today)
 	restored.command(today, "member", "upgrade")
 	cannotDelete(restored, worker.config.Durable, ben)

@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -33,13 +32,9 @@ func TestPackages(t *testing.T) {
 	forWasm := []string{"GOOS=wasip1", "GOARCH=wasm", tool}
 	changes = append(changes, incompatible(t, forWasm, module+"/sdk/guest", module+"/sdk/guest", release, today)...)
 
-	var accepted []string
-	if firstRelease() {
-		accepted = changedInLaterReleases(t)
-	}
 	for _, change := range changes {
 		// FeatureLevel is the newest level, so it must grow.
-		if !slices.Contains(accepted, change) && !strings.HasPrefix(change, "./core.FeatureLevel: value changed") {
+		if !strings.HasPrefix(change, "./core.FeatureLevel: value changed") {
 			differs(t, "incompatible change: %s", change)
 		}
 	}
@@ -104,14 +99,4 @@ func inOneOf(packages []string, change string) bool {
 	return slices.ContainsFunc(packages, func(name string) bool {
 		return subject == "package "+name || strings.HasPrefix(subject, "."+strings.TrimPrefix(name, module)+".")
 	})
-}
-
-// changedInLaterReleases returns the incompatible changes that a later release has already made.
-func changedInLaterReleases(t *testing.T) []string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", "released_api_changes.txt"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return strings.Split(string(text), "\n")
 }

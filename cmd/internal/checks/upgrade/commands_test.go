@@ -15,9 +15,6 @@ import (
 	"testing"
 )
 
-// raisedDefaults has the limits whose default has risen, with the old and the new one. upgrade-notes.md names each.
-var raisedDefaults = map[string][2]string{"--etcd.max_history": {"256MiB", "2GiB"}, "--session.shared_write_rate": {"16000", unset}}
-
 // samples has a value for each flag that has no default, and refuses unset.
 var samples = map[string]string{
 	"--ttl": "1", "-t": "1", "--data": "1", "--nodes": "1", "--max-bytes": "1", "--max-nodes": "1", "--weight": "1",
@@ -57,12 +54,11 @@ func TestCommandsAndFlags(t *testing.T) {
 		}
 		now := today.help(t, long...) // refuses a flag that it does not know, or whose value has another form
 		after := flags(todayGlobal(now) + now)
-		// Only the help of 0.1.0 lists the flags of clients for serve, which has no use for them.
-		if before["--timeout"] != "" && after["--timeout"] == "" && !slices.Equal(command, []string{"serve"}) {
+		if before["--timeout"] != "" && after["--timeout"] == "" {
 			t.Errorf("grove %s: the test does not find the global flags", strings.Join(command, " "))
 		}
 		for name, value := range after {
-			if was, ok := before[name]; ok && was != value && raisedDefaults[name] != [2]string{was, value} {
+			if was, ok := before[name]; ok && was != value {
 				differs(t, "grove %s: the default of %s is %q, and was %q", strings.Join(command, " "), name, value, was)
 			}
 		}

@@ -1,11 +1,11 @@
-// Package upgrade tests that this version of Grove works with an earlier release. It has nothing but tests, which need the
-// source of that release:
+// Package upgrade tests that this version of Grove opens what every release has stored, and works with the last release. It
+// has nothing but tests, which .ci/upgrade runs.
 //
-//	go test -tags upgrade ./cmd/internal/checks/upgrade -release FOLDER -level LEVEL
+// TestStoredData opens the archives in testdata/stored, and needs only this version:
 //
-// .ci/upgrade gets the folder from the history of the repository and runs the tests. The feature level of the release
-// decides which tests apply to it.
+//	go test -tags upgrade -run TestStoredData ./cmd/internal/checks/upgrade
 //
-// The tests build the programs of the release, and this version of them, and run both: as members of one cluster, one after
-// the other on a data folder, and as clients of each other.
+// The other tests need the source of the last release, and its feature level, in the flags -release and -level. They build
+// the programs of both versions, and run them as members of one cluster, one after the other on a data folder, and as
+// clients of each other.
 package upgrade

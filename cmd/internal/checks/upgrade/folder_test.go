@@ -27,18 +27,11 @@ func TestDataFolder(t *testing.T) {
 	s.awaitSnapshots()
 	c.goOn() // what this writes is in the log behind the snapshot
 	offered := c.surface()
-	steps, guestOf := []*version{today, release, today}, map[*version]*version{today: release, release: today}
-	if firstRelease() {
-		steps = steps[:1]
-	}
-	if !sharesClusters() {
-		guestOf = map[*version]*version{today: today, release: release}
-	}
-	for i, v := range steps {
+	for i, v := range []*version{today, release, today} {
 		before, changes := tree(t, c.super), s.page("/feed?from=0")
 		s.stop()
 		if i == 0 {
-			restoreBackup(t, s, today, guestOf[today], before)
+			restoreBackup(t, s, today, release, before)
 		}
 		s.start(v, "--nats.enabled=false") // NATS would save its consumers in the tree during the comparison
 		sameTree(t, v.name, tree(t, c.super), before)
@@ -53,10 +46,9 @@ func TestDataFolder(t *testing.T) {
 			c.awaitSavedConsumers()
 		}
 	}
-	if before := tree(t, c.super); !firstRelease() {
-		s.stop()
-		restoreBackup(t, s, release, guestOf[release], before)
-	}
+	before := tree(t, c.super)
+	s.stop()
+	restoreBackup(t, s, release, today, before)
 }
 
 // awaitSavedConsumers waits until NATS has saved its durable consumers in the tree, so that the tree stays the same.
@@ -96,9 +88,9 @@ func restoreBackup(t *testing.T, s *server, restores, joins *version, want map[s
 	first, second := newServer(t, "n1", "--nats.enabled=false"), newServer(t, "n2", "--nats.enabled=false", "--cluster.observer")
 	second.settings = append(second.settings, "--cluster.join="+first.Peer)
 	file := filepath.Join(t.TempDir(), "backup")
-	s.command(s.version, "snapshot", "save", file, "--data", s.Dir)
-	s.command(restores, "snapshot", "verify", file)
-	s.command(restores, "snapshot", "restore", file, "--data", first.Dir, "--members", "n1="+first.Peer)
+	s.command(s.version, "backup", "save", file, "--data", s.Dir)
+	s.command(restores, "backup", "verify", file)
+	s.command(restores, "backup", "restore", file, "--data", first.Dir, "--members", "n1="+first.Peer)
 	first.start(restores)
 	second.start(joins)
 	if len(second.snapshots()) == 0 {

@@ -11,17 +11,11 @@ import (
 // program of each durable consumer declares it again, and continues at its place. A single server of the release before
 // need not be upgraded first.
 func TestLevel3ClusterGrowsUnderItsConsumers(t *testing.T) {
-	if *levelOfRelease < 2 {
-		return // that release has no NATS cluster
-	}
 	t.Parallel()
 	for name, c := range map[string]struct {
 		size     int
 		upgraded bool
 	}{"one": {1, false}, "one, upgraded": {1, true}, "two, upgraded": {2, true}} {
-		if !c.upgraded && !sharesClusters() {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			release, today := programs(t)
@@ -42,12 +36,9 @@ func TestLevel3ClusterGrowsUnderItsConsumers(t *testing.T) {
 			}
 			for i, s := range first {
 				subscribers[i].write(s)
-				if c.upgraded && sharesClusters() {
+				if c.upgraded {
 					s.restart(today)
 				}
-			}
-			if !sharesClusters() {
-				restartAll(first, today)
 			}
 			for _, s := range later {
 				s.settings = append(s.settings, "--cluster.join="+first[0].Peer)

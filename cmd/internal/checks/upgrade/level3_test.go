@@ -43,23 +43,18 @@ func TestLevel3Folder(t *testing.T) {
 }
 
 // Three members with one NATS stream change their program one by one, and go back. After each change, the clients
-// continue at the member that has changed, and all members have the same data. A release before 0.4.0
-// is replaced on all members at once.
+// continue at the member that has changed, and all members have the same data.
 func TestLevel3Cluster(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
 	nodes := []*server{newEtcdServer(t, "n1"), newEtcdServer(t, "n2"), newEtcdServer(t, "n3")}
 	startCluster(nodes, release)
 	data := writeLevel3(nodes[0])
-	// When 0.3.0 merges the members' streams, it changes their consumers so that no client can declare them again.
 	for _, s := range nodes {
 		s.awaitStream(len(nodes))
 	}
 	stream := subscribe(nodes[0], len(nodes))
 	for _, v := range []*version{today, release} {
-		if !sharesClusters() {
-			restartAll(nodes, v)
-		}
 		for i, s := range nodes {
 			s.stop()
 			stream.write(nodes[(i+1)%len(nodes)])
@@ -163,7 +158,7 @@ func (d *level3) restore(s *server, v *version) {
 	file, restored := filepath.Join(d.t.TempDir(), "backup"), newEtcdServer(d.t, "n1")
 	s.command(s.version, "backup", "save", file)
 	s.command(v, "backup", "verify", file)
-	s.command(v, v.restoreCommand(file, "--data", restored.Dir, "--members", "n1="+restored.Peer)...)
+	s.command(v, restoreCommand(file, "--data", restored.Dir, "--members", "n1="+restored.Peer)...)
 	restored.start(v)
 	copied := &level3{t: d.t, keys: d.keys.afterRestore(restored), rounds: d.rounds}
 	copied.goOn(restored)

@@ -48,25 +48,6 @@ func TestLevel4Folder(t *testing.T) {
 	data.keys.revoke(s)
 }
 
-// Three members, each with its own data key, change their program one by one, and go back. After each change the clients
-// continue at that member, and all members have the same digest.
-func TestLevel4Cluster(t *testing.T) {
-	t.Parallel()
-	release, today := programs(t)
-	nodes := startEncrypted(t, release, "--snapshot.entries=50", "--snapshot.interval=1s", "--log.level=debug")
-	data := writeLevel4(nodes[0])
-	data.goOn(nodes[0])
-	for _, v := range []*version{today, release} {
-		for _, s := range nodes {
-			s.restart(v)
-			data.goOn(s)
-			compareDigests(t, nodes)
-		}
-	}
-	compareTrees(t, leaderOf(t, nodes), nodes)
-	data.keys.revoke(nodes[0])
-}
-
 // Each program writes a record of more than 16 MiB in a mixed cluster. The other one gets it as a member, and reads it from
 // the writer's folder and backup.
 func TestLevel4LargeRecords(t *testing.T) {
@@ -168,7 +149,7 @@ func (s *server) restoreEncrypted(v *version, settings ...string) *server {
 		s.t.Errorf("%s reads a backup with the wrong key", v.name)
 	}
 	s.command(v, "backup", "verify", forKey, "--key-file", s.keyFile())
-	s.command(v, v.restoreCommand(forPublic, "--identity", identity, "--key-file", restored.keyFile(),
+	s.command(v, restoreCommand(forPublic, "--identity", identity, "--key-file", restored.keyFile(),
 		"--data", restored.Dir, "--members", "n1="+restored.Peer)...)
 	restored.start(v, append(settings, "--nats.enabled=false")...)
 	return restored

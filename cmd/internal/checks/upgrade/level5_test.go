@@ -12,79 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/history"
 )
-
-// An encrypted server with the data of levels 4 and 5 changes its program back and forth. Each program reads that data from
-// the other's log, snapshots and backups. It also continues the stream of an account, and knows the user of a session.
-func TestLevel5Folder(t *testing.T) {
-	t.Parallel()
-	release, _ := programs(t)
-	s := newEncryptedServer(t, "n1", release)
-	s.start(release)
-	alternatePrograms(s, writeLevel5(s), subscribe(s, 1, nats.UserInfo("team", passwordOf("team"))))
-}
-
-// storedData is what clients have stored at level 5 or later. The methods of level5 describe it.
-type storedData interface {
-	author() string
-	goOn(*server)
-	restore(*server, *version)
-}
-
-// alternatePrograms lets each program continue from the other's log, snapshots and backups.
-func alternatePrograms(s *server, data storedData, stream *subscriber) {
-	release, today := programs(s.t)
-	change := func(v *version) {
-		checkEnded := absentSession(s, data.author())
-		stream.write(s)
-		s.restart(v)
-		data.goOn(s)
-		checkEnded()
-		stream.read(s)
-	}
-	change(today)
-	s.settings = append(s.settings, "--snapshot.entries=20", "--snapshot.interval=1s")
-	change(release)
-	for _, v := range []*version{today, release} {
-		s.awaitSnapshots()
-		data.restore(s, v)
-		change(v)
-	}
-}
-
-// Three members with that data change their program one by one, and one goes back. After each change the clients continue
-// at that member. All members must have the same digest, which also covers what no client sees, such as the ages of tokens.
-func TestLevel5Cluster(t *testing.T) {
-	t.Parallel()
-	release, _ := programs(t)
-	nodes := startEncrypted(t, release, "--snapshot.entries=50", "--snapshot.interval=1s", "--log.level=debug")
-	upgradeMembers(t, nodes, writeLevel5(nodes[0]))
-}
-
-// upgradeMembers upgrades the followers and then the leader, and downgrades that member again.
-func upgradeMembers(t *testing.T, nodes []*server, data storedData) {
-	release, today := programs(t)
-	change := func(s *server, v *version) {
-		s.restart(v)
-		data.goOn(s)
-		compareDigests(t, nodes)
-	}
-	leader := leaderOf(t, nodes)
-	for _, s := range nodes {
-		if s != leader {
-			change(s, today)
-		}
-	}
-	change(leader, today)
-	change(leader, release) // it has handed over, and follows this version
-	compareTrees(t, leaderOf(t, nodes), nodes)
-}
 
 // level5 remembers what clients have stored with the features of levels 4 and 5. Each round checks what the one before has
 // stored.
@@ -243,14 +175,6 @@ func absentSession(s *server, user string) (checkEnded func()) {
 			return err == nil && !exists
 		})
 	}
-}
-
-// restore lets the clients continue at a copy of a server, which another program has restored.
-func (d *level5) restore(s *server, v *version) {
-	restored, copied := s.restoreEncrypted(v), *d
-	copied.afterRestore(restored)
-	copied.goOn(restored)
-	restored.stop()
 }
 
 // afterRestore checks the revision of a restored server, and forgets the earlier revisions, which a backup lacks.

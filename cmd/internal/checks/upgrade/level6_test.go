@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nats-io/nats.go"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
@@ -20,27 +19,6 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/history"
 )
-
-// autoStreams gives accounts their streams only if the data says that the first account was added at level 6.
-const autoStreams = "--nats.account_streams=auto"
-
-// This is TestLevel5Folder with the data of level 6, and with a consumer on a stream that its account got on demand.
-func TestLevel6Folder(t *testing.T) {
-	t.Parallel()
-	release, _ := programs(t)
-	s := newEncryptedServer(t, "n1", release)
-	s.settings = append(s.settings, autoStreams)
-	s.start(release)
-	alternatePrograms(s, writeLevel6(s), subscribe(s, 1, nats.UserInfo("lab", passwordOf("lab"))))
-}
-
-// This is TestLevel5Cluster with the data of level 6.
-func TestLevel6Cluster(t *testing.T) {
-	t.Parallel()
-	release, _ := programs(t)
-	nodes := startEncrypted(t, release, autoStreams, "--snapshot.entries=50", "--snapshot.interval=1s", "--log.level=debug")
-	upgradeMembers(t, nodes, writeLevel6(nodes[0]))
-}
 
 // level6 remembers what clients have stored with the features of levels 4 to 6. The servers add the records Reserve and
 // Admit by themselves, because the cluster has spaces and its sessions have users.
@@ -204,12 +182,4 @@ func repeatLock(s *server) {
 		}
 		return err
 	})
-}
-
-// restore lets the clients continue at a copy of a server, which another program has restored.
-func (d *level6) restore(s *server, v *version) {
-	restored, copied := s.restoreEncrypted(v, autoStreams), *d
-	copied.afterRestore(restored)
-	copied.goOn(restored)
-	restored.stop()
 }

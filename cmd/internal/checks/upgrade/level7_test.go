@@ -22,8 +22,9 @@ import (
 // spaceStreams gives accounts streams whose paths follow their roles.
 const spaceStreams = "--nats.account_streams=spaces"
 
-// This is TestLevel6Folder with the data of level 7. Each program also declares the consumer that the other has saved in a
-// backup, and the record of that consumer stops no walk of the tree.
+// An encrypted server with the data of levels 4 to 7 changes its program back and forth. Each program reads that data from
+// the other's log, snapshots and backups. It also continues the stream of an account, knows the user of a session, and
+// declares the consumer that the other has saved in a backup. The record of that consumer stops no walk of the tree.
 func TestLevel7Folder(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
@@ -34,7 +35,22 @@ func TestLevel7Folder(t *testing.T) {
 	data.saved = subscribe(s, 1, nats.UserInfo("team", passwordOf("team")))
 	admin := s.dial(super)
 	eventually(t, "the release saves the consumer", func() bool { return hasSavedConsumers(t, admin) })
-	alternatePrograms(s, data, data.saved)
+	change := func(v *version) {
+		checkEnded := absentSession(s, data.author())
+		data.saved.write(s)
+		s.restart(v)
+		data.goOn(s)
+		checkEnded()
+		data.saved.read(s)
+	}
+	change(today)
+	s.settings = append(s.settings, "--snapshot.entries=20", "--snapshot.interval=1s")
+	change(release)
+	for _, v := range []*version{today, release} {
+		s.awaitSnapshots()
+		data.restore(s, v)
+		change(v)
+	}
 
 	s.restart(today)
 	if !hasSavedConsumers(t, s.dial(super)) || hasSavedConsumers(t, s.dial()) || hasSavedConsumers(t, s.dial(loginOf("lab"))) {
@@ -42,12 +58,27 @@ func TestLevel7Folder(t *testing.T) {
 	}
 }
 
-// This is TestLevel6Cluster with the data of level 7.
+// Three members with that data change their program one by one, and one goes back. After each change the clients continue
+// at that member. All members must have the same digest, which also covers what no client sees, such as the ages of tokens.
 func TestLevel7Cluster(t *testing.T) {
 	t.Parallel()
-	release, _ := programs(t)
+	release, today := programs(t)
 	nodes := startEncrypted(t, release, spaceStreams, "--snapshot.entries=50", "--snapshot.interval=1s", "--log.level=debug")
-	upgradeMembers(t, nodes, writeLevel7(nodes[0]))
+	data := writeLevel7(nodes[0])
+	change := func(s *server, v *version) {
+		s.restart(v)
+		data.goOn(s)
+		compareDigests(t, nodes)
+	}
+	leader := leaderOf(t, nodes)
+	for _, s := range nodes {
+		if s != leader {
+			change(s, today)
+		}
+	}
+	change(leader, today)
+	change(leader, release) // it has handed over, and follows this version
+	compareTrees(t, leaderOf(t, nodes), nodes)
 }
 
 // hasSavedConsumers reads all nodes of the frontends that a client can find, and reports whether any has saved consumers.

@@ -17,7 +17,7 @@ var featureLevel = regexp.MustCompile(`(?m)^featureLevel=(\d+)$`)
 // newRecord matches the reasons why the release stops at a record, or at an entry of the log, that it does not know.
 const newRecord = `was it written by a newer version\?|envelope version \d+ is not known|a newer version of Grove wrote it`
 
-// level is the feature level of the cluster. The first release does not tell it.
+// level is the feature level of the cluster.
 func (s *server) level() string {
 	s.t.Helper()
 	m := featureLevel.FindStringSubmatch(s.word("conf"))
@@ -70,7 +70,7 @@ func (c *clients) confirm(nodes []*server, follower *server) {
 
 // The operator confirms the upgrade of a server, so the release cannot read all of its data any more. It names the reason
 // and changes nothing: this version continues with all data. The first time the new record is in the log, the second time
-// the snapshots have the new format too. The test runs with every release that has a lower feature level.
+// the snapshots have the new format too. The test runs if the release has a lower feature level.
 func TestConfirmedUpgrade(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
@@ -79,17 +79,13 @@ func TestConfirmedUpgrade(t *testing.T) {
 	s.awaitSnapshots()
 	s.restart(today)
 	before := s.level()
-	if sharesClusters() {
-		s.command(release, "backup", "save", "before")
-		s.command(release, "backup", "verify", "before")
-	}
+	s.command(release, "backup", "save", "before")
+	s.command(release, "backup", "verify", "before")
 	s.command(today, "member", "upgrade")
 	if s.level() == before {
 		t.Fatalf("the feature level stays %s", before)
 	}
-	if sharesClusters() {
-		checkOldBackupHost(s, release)
-	}
+	checkOldBackupHost(s, release)
 	for _, reason := range []string{newRecord, "no snapshot can be read|the snapshot has feature level"} {
 		nodes := tree(t, s.dial(super))
 		s.stop()

@@ -18,32 +18,10 @@ import (
 )
 
 var (
-	sourceOfRelease = flag.String("release", "", "`FOLDER` with the source of an earlier release")
+	sourceOfRelease = flag.String("release", "", "`FOLDER` with the source of the last release")
 	levelOfRelease  = flag.Int("level", 0, "the newest feature `LEVEL` that the release supports")
 	smallModule     = flag.Bool("small-module", false, "let TestDataFolder store a validator in C, which compiles faster than one in Go")
 )
-
-// firstRelease reports whether the release is 0.1.0. This version has no way back to it.
-func firstRelease() bool { return *levelOfRelease == 1 }
-
-// sharesClusters reports whether the release is 0.4.0 or later, so that it can run in one cluster with this version.
-func sharesClusters() bool { return *levelOfRelease >= 4 }
-
-// notApplicable returns patterns of the tests that do not apply to the release.
-func notApplicable() (tests []string) {
-	if sharesClusters() {
-		tests = append(tests, "^TestOlderMembersAreRefused$")
-	} else {
-		tests = append(tests, "^TestRollingUpgrade$", "^TestMixedCluster$", "^TestLevelOfMixedFounders$", "^TestElectionBesideTheRelease$")
-	}
-	for level := *levelOfRelease + 1; level <= core.FeatureLevel; level++ {
-		tests = append(tests, fmt.Sprint("^TestLevel", level))
-	}
-	if *levelOfRelease == core.FeatureLevel {
-		tests = append(tests, "^TestConfirmedUpgrade$")
-	}
-	return tests
-}
 
 // differs reports a difference from the release, unless testdata/accepted_differences.txt has that message as a line.
 func differs(t *testing.T, format string, args ...any) {
@@ -68,15 +46,9 @@ type version struct {
 // program is the path of a program.
 func (v *version) program(name string) string { return filepath.Join(v.bin, name) }
 
-// restoreCommand returns the arguments of a restore that leaves the leases valid. Up to 0.5.0, every restore does.
-func (v *version) restoreCommand(args ...string) []string {
-	if v.source == sourceOfToday || *levelOfRelease >= 6 {
-		args = append(args, "--keep-leases")
-	}
-	if v.source != sourceOfToday && *levelOfRelease < 3 {
-		return append([]string{"snapshot", "restore"}, args...)
-	}
-	return append([]string{"backup", "restore"}, args...)
+// restoreCommand returns the arguments of a restore that leaves the leases valid.
+func restoreCommand(args ...string) []string {
+	return append([]string{"backup", "restore", "--keep-leases"}, args...)
 }
 
 // grove is the program that most tests need.
@@ -99,12 +71,10 @@ var built string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	leftOut := notApplicable()
-	if byUser := flag.Lookup("test.skip").Value.String(); byUser != "" {
-		leftOut = append(leftOut, byUser)
-	}
-	if err := flag.Set("test.skip", strings.Join(leftOut, "|")); err != nil {
-		log.Fatal(err)
+	if skip := flag.Lookup("test.skip").Value; *levelOfRelease == core.FeatureLevel { // there is no upgrade to confirm
+		if err := skip.Set(strings.TrimPrefix(skip.String()+"|^TestConfirmedUpgrade$", "|")); err != nil {
+			log.Fatal(err)
+		}
 	}
 	status := m.Run()
 	if built != "" {
@@ -136,15 +106,6 @@ func thisVersion(t *testing.T) *version {
 	return today
 }
 
-// releaseAt describes the release with the folders of its source and its programs.
-func releaseAt(source, bin string) *version {
-	release := &version{name: "the release", source: source, bin: bin}
-	if !firstRelease() { // 0.1.0 does not compare the data of members, and has no HTTP port
-		release.flags = commonFlags
-	}
-	return release
-}
-
 // buildRelease builds the programs of the release once for all tests. They stay beside its source.
 var buildRelease = sync.OnceValues(func() (*version, error) {
 	if *sourceOfRelease == "" || *levelOfRelease == 0 {
@@ -154,7 +115,7 @@ var buildRelease = sync.OnceValues(func() (*version, error) {
 	if err != nil {
 		return nil, err
 	}
-	release := releaseAt(source, filepath.Join(source, "bin"))
+	release := &version{name: "the release", source: source, bin: filepath.Join(source, "bin"), flags: commonFlags}
 	return release, errors.Join(
 		release.build(nil, "", "./cmd/grove", "./examples/nats-worker"),
 		release.build([]string{"GOOS=wasip1", "GOARCH=wasm"}, "size.wasm", "-buildmode=c-shared", "./examples/validators/size"))

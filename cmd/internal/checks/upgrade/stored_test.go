@@ -79,7 +79,7 @@ func TestStoredData(t *testing.T) {
 		release := strings.Fields(line)[1]
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			if *storingProgram != "" {
+			if *storing {
 				storeRelease(t, archiveOf(release))
 				return
 			}
@@ -132,7 +132,7 @@ func (d *sample) open(t *testing.T, v *version, dir, name string) *server {
 		s.settings, restore = append(s.settings, "--data.key_file="+key), append(restore, "--key-file", key)
 	}
 	if d.Restore {
-		s.command(v, v.restoreCommand(restore...)...)
+		s.command(v, restoreCommand(restore...)...)
 	} else {
 		must(t, os.Rename(stored, s.Dir))
 	}
@@ -217,7 +217,7 @@ func (want answers) compare(t *testing.T, when string, got answers) {
 func unpack(t *testing.T, archive string) string {
 	packed, err := os.ReadFile(archive)
 	if err != nil {
-		t.Fatalf("%v: run .ci/upgrade store", err)
+		t.Fatalf("%v: run .ci/upgrade archive", err)
 	}
 	decoder, err := zstd.NewReader(bytes.NewReader(packed))
 	must(t, err)

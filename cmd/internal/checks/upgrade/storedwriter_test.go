@@ -30,10 +30,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/access"
 )
 
-var storingProgram = flag.String("store", "", "let TestStoredData write a missing archive with this `PROGRAM` of the release")
+var storing = flag.Bool("store", false, "let the release write its missing archive in TestStoredData")
 
 // keyRules are installed by the command of the release, so they have its defaults. Each judges the etcd keys below its name.
 var keyRules = []struct{ name, kind, value string }{
@@ -55,16 +54,12 @@ func storeRelease(t *testing.T, archive string) {
 	if _, err := os.Stat(archive); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("%s exists, and a release writes its archive only once", archive)
 	}
-	release := releaseAt(*sourceOfRelease, filepath.Dir(*storingProgram))
+	release, err := buildRelease()
+	must(t, err)
 	a := &archiver{t: t, release: release, dir: t.TempDir()}
 	a.storeAll("", sample{Level: *levelOfRelease})
-	if *levelOfRelease >= 4 {
-		a.storeAll("encrypted-", sample{Level: 3, Encrypted: true})
-		a.storeRules()
-	}
-	if *levelOfRelease == 5 || *levelOfRelease == 6 {
-		a.storeFullStreams()
-	}
+	a.storeAll("encrypted-", sample{Level: 3, Encrypted: true}) // etcd's keys without logins exclude the data of later levels
+	a.storeRules()
 	if !t.Failed() {
 		var packed bytes.Buffer
 		encoder, err := zstd.NewWriter(&packed, zstd.WithEncoderLevel(zstd.SpeedBetterCompression), zstd.WithWindowSize(128<<20))
@@ -79,13 +74,7 @@ func storeRelease(t *testing.T, archive string) {
 // behind a snapshot, a backup, and with encryption a bucket.
 func (a *archiver) storeAll(prefix string, d sample) {
 	t, s, key := a.t, newEtcdServer(a.t, "n1"), filepath.Join(a.dir, "key")
-	if d.Level < 3 {
-		s.settings = nil
-	}
-	d.Settings = []string{"--feed.max_age=876000h"} // level 1 measures ages with the wall clock
-	if d.Level >= 6 {
-		d.Settings = append(d.Settings, map[bool]string{true: autoStreams, false: spaceStreams}[d.Level == 6])
-	}
+	d.Settings = []string{spaceStreams}
 	s.settings = append(s.settings, d.Settings...)
 	var keyFlags []string
 	if d.Encrypted {
@@ -93,12 +82,7 @@ func (a *archiver) storeAll(prefix string, d sample) {
 		s.settings, keyFlags = append(s.settings, "--data.key_file="+key), []string{"--key-file", key}
 	}
 	s.start(a.release)
-	validator := a.release.smallValidator()
-	if firstRelease() { // a module of the oldest Go kit
-		must(t, a.release.build([]string{"GOOS=wasip1", "GOARCH=wasm"}, "size.wasm", "-buildmode=c-shared", "./examples/validators/size"))
-		validator = a.release.program("size.wasm")
-	}
-	c := openSessions(t, s, a.release, a.release, validator)
+	c := openSessions(t, s, a.release, a.release, a.release.smallValidator())
 	goOn, user := d.useLevel(s)
 	workers := []*subscriber{subscribe(s, 1)}
 	d.Consumers = map[string]string{workers[0].config.Durable: ""}
@@ -125,28 +109,20 @@ func (a *archiver) storeAll(prefix string, d sample) {
 	for _, w := range workers {
 		w.read(s)
 	}
-	if d.Encrypted && *levelOfRelease >= 7 {
+	if d.Encrypted {
 		stopUpload = s.followToBucket(keyFlags...)
 	}
 	round()
 	restored, backup := d, filepath.Join(t.TempDir(), "backup")
-	restored.Restore, restored.Consumers = true, nil
-	if *levelOfRelease >= 7 {
-		restored.Consumers = d.Consumers
-		c.awaitSavedConsumers()
-	}
-	if *levelOfRelease >= 3 {
-		s.command(a.release, append([]string{"backup", "save", backup}, keyFlags...)...)
-	}
+	restored.Restore = true
+	c.awaitSavedConsumers()
+	s.command(a.release, append([]string{"backup", "save", backup}, keyFlags...)...)
 	bucket := stopUpload()
 	s.crash()
 	if !slices.Equal(s.snapshots(), snapshots) {
 		t.Fatal("the log has no entries behind the snapshot")
 	}
 	a.keep(prefix+"directory", s.Dir, d)
-	if *levelOfRelease < 3 {
-		s.command(a.release, "snapshot", "save", backup, "--data", s.Dir)
-	}
 	a.keep(prefix+"backup", backup, restored)
 	if bucket != "" {
 		a.keep(prefix+"bucket", bucket, restored)
@@ -155,31 +131,17 @@ func (a *archiver) storeAll(prefix string, d sample) {
 
 // useLevel stores the data of the sample's level. It returns a function that stores more, and an account with a stream.
 func (d *sample) useLevel(s *server) (goOn func(), user string) {
-	note := func(l *level4, lock []byte) {
-		d.Tokens, d.Lock = map[string]string{"reader": l.shop.reader, "limited": l.shop.limited, "revoked": l.shop.revoked}, lock
-	}
-	switch d.Level {
-	case 1, 2:
-		return func() {}, ""
-	case 3:
+	if d.Level == 3 {
 		data := writeLevel3(s)
 		installKeyRules(s)
 		return func() { data.goOn(s) }, ""
-	case 4:
-		data := writeLevel4(s)
-		return func() { data.goOn(s); note(data, nil) }, ""
-	case 5:
-		data := writeLevel5(s)
-		return func() { data.goOn(s); note(&data.below, data.team.lock) }, "team"
-	case 6:
-		data := writeLevel6(s)
-		return func() { data.goOn(s); note(&data.below, data.team.lock) }, "lab"
 	}
 	data := writeLevel7(s)
 	return func() {
 		data.goOn(s)
-		note(&data.below, data.team.lock)
-		d.Tokens["service"] = data.token
+		shop := data.below.shop
+		d.Tokens = map[string]string{"reader": shop.reader, "limited": shop.limited, "revoked": shop.revoked, "service": data.token}
+		d.Lock = data.team.lock
 	}, "team"
 }
 
@@ -204,46 +166,12 @@ func (a *archiver) storeRules() {
 	s.start(a.release)
 	s.awaitReleaseLevel()
 	storeRules(s)
-	if d.Level == 5 { // a module of a later Go kit, which looks at its caller
-		storeBanningModule(s, storedRule{name: "module"})
-	}
 	fillHistories(s)
 	s.crash()
 	s.takeSnapshot(a.release)
 	must(a.t, do(a.t, s.dial(super), put(fullHistories[0], "behind the snapshot", 0)))
 	s.crash()
 	a.keep("rules", s.Dir, d)
-}
-
-// storeFullStreams keeps a data directory in which the shared stream and the stream of an account are full of subjects.
-func (a *archiver) storeFullStreams() {
-	d := sample{Level: *levelOfRelease, Settings: []string{"--memory.limit=256MiB"}, Workers: []*stoppedWorker{
-		{Subject: "grove.created.orders.team", User: "team", Batch: 150},
-		{Subject: "grove.created.orders.shared", Batch: 500},
-	}}
-	s := newEtcdServer(a.t, "n1")
-	s.settings = append(s.settings, d.Settings...)
-	s.start(a.release)
-	s.awaitReleaseLevel()
-	admin := s.dial(super)
-	addAccount(a.t, admin, "team")
-	manage(a.t, admin, access.Request{Do: access.SetStream, Name: "team", Paths: []string{"/orders/team"}})
-	for _, w := range d.Workers {
-		w.subscribe(s)
-		w.addOrders(s, 16*w.Batch)
-	}
-	s.restart(a.release) // release 0.6.0 has finished its own drops after the next order
-	for _, w := range d.Workers {
-		w.addOrders(s, 1)
-	}
-	s.crash()
-	a.keep("streams", s.Dir, d)
-}
-
-func (w *stoppedWorker) subscribe(s *server) {
-	s.askNATS("has the consumer", func(ctx context.Context, _ *nats.Conn, stream jetstream.Stream) error {
-		return errorOf(stream.CreateOrUpdateConsumer(ctx, jetstream.ConsumerConfig{Durable: "worker", FilterSubject: w.Subject + ".*"}))
-	}, w.login()...)
 }
 
 // keep copies a sample into the archive, with the answers that the release gives for a second copy.
@@ -256,12 +184,7 @@ func (a *archiver) keep(name, source string, d sample) {
 		run(t, a.dir, "cp", "-a", "key", scratch)
 	}
 	s := d.open(t, a.release, scratch, name)
-	if d.Written = time.Now(); d.Workers == nil {
-		d.Reads, d.Messages, d.Writes = d.read(s), d.consume(s), d.write(s)
-	}
-	for _, w := range d.Workers {
-		w.count(s)
-	}
+	d.Written, d.Reads, d.Messages, d.Writes = time.Now(), d.read(s), d.consume(s), d.write(s)
 	s.Kill()
 	text, err := json.MarshalIndent(d, "", " ")
 	must(t, errors.Join(err, os.WriteFile(filepath.Join(a.dir, name+".json"), text, 0o600)))

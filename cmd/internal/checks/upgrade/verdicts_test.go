@@ -62,28 +62,6 @@ var storedRules = []storedRule{
 
 func (r storedRule) path() string { return "/team/" + strings.TrimPrefix(r.name, "team:") }
 
-// verdictCorrections has the accepted differences from the release of each feature level. Each of them must occur.
-var verdictCorrections = map[int][]struct {
-	writes   []string
-	was, now string
-	corrects string // the wrong result or the hole
-}{
-	4: {
-		{[]string{"team:never-joe: joe sets"}, "refused", "failed", "a team's rule could test guesses of its writers' passwords"},
-		{[]string{"team:never-joe: forger sets"}, "accepted", "failed", "a team's rule could test guesses of its writers' passwords"},
-		{[]string{"large: value 3"}, "accepted", "refused", "two different integers were rounded, and then equal"},
-	},
-	5: {
-		{[]string{"only-ci: ci *"}, "refused", "accepted", "the rule refused the only login that it allows"},
-		{[]string{
-			"never-ci: ci *", "schema-and-check: ci *", "in-old: ci sets", "in-params: ci *", "in-tree: ci *", "in-tree: joe sets",
-			"module: ci sets", "module: ci grants ci", "module: ci grants forger", "module: plain grants ci",
-		}, "accepted", "refused", "the rule accepted a login that it forbids"},
-		{[]string{"team:never-joe: joe sets", "team:never-joe: forger sets"},
-			"accepted", "failed", "the rule accepted a login that it forbids, and may not tell it from others of its name"},
-	},
-}
-
 // The release stores rules of every kind, and judges a table of writes. This version gives the same verdicts, before and
 // after the confirmation of the upgrade. Its doctor names the space whose rule cannot keep its meaning.
 func TestLevel4Verdicts(t *testing.T) {
@@ -94,7 +72,7 @@ func TestLevel4Verdicts(t *testing.T) {
 	s.awaitReleaseLevel()
 	storeRules(s)
 	storeBanningModule(s, storedRule{name: "module"})
-	want := correctVerdicts(t, recordVerdicts(s))
+	want := recordVerdicts(s)
 	for _, rule := range storedRules {
 		seen := make(map[bool]bool)
 		for _, write := range matchWrites(t, want, rule.name+": *") {
@@ -225,21 +203,6 @@ func verdictOf(t *testing.T, k *client.Client, op sdk.Op) (verdict string) {
 		return verdict != ""
 	})
 	return verdict
-}
-
-// correctVerdicts applies the accepted differences to the verdicts of the release, and returns them.
-func correctVerdicts(t *testing.T, verdicts map[string]string) map[string]string {
-	for _, c := range verdictCorrections[*levelOfRelease] {
-		for _, pattern := range c.writes {
-			for _, write := range matchWrites(t, verdicts, pattern) {
-				if verdicts[write] != c.was {
-					t.Errorf("%s: the release has %s it, so it is not true that %s", write, verdicts[write], c.corrects)
-				}
-				verdicts[write] = c.now
-			}
-		}
-	}
-	return verdicts
 }
 
 // matchWrites returns the names of the writes that match a pattern. There must be some.
