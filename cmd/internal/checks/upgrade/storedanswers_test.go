@@ -87,6 +87,12 @@ func outcome(err error) string {
 func (d *sample) read(s *server) answers {
 	a, admin := make(answers), s.dial(super)
 	defer admin.Close()
+	if d.Rules { // the sample was written without the etcd port
+		succeeds(s.t, "the etcd frontend creates its root", func(ctx context.Context) error {
+			_, _, err := admin.Get(ctx, "/etcd")
+			return err
+		})
+	}
 	a.readTree(s, admin)
 	if d.Rules {
 		maps.Copy(a, recordVerdicts(s))
