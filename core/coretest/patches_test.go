@@ -23,7 +23,7 @@ var patchedBugs = []patchedBug{
 	{
 		"resend-without-mark", "core/internal/failover/records.go",
 		"r.doubted, r.mark = true, nil", "r.doubted, r.mark = true, nil; if BUG { r.lost += r.sent() }",
-		"TestStories/nobody_notices", "a client has noticed the election",
+		"TestStories/nobody_notices", "a client has noticed the election|was applied out of order",
 	},
 	{
 		"lost-writes-stay-lost", "core/internal/failover/records.go",

@@ -83,11 +83,15 @@ func runUntil(t *testing.T, bug string, failure *regexp.Regexp, program string, 
 	defer stop()
 	cmd := exec.CommandContext(ctx, program, append(args, "-test.v", "-test.parallel=1", "-test.timeout=10m")...)
 	cmd.Env = append(os.Environ(), "GROVE_PLANTED="+bug, folderVariable+"="+folder(t))
-	cmd.Stderr = t.Output()
 	out, err := cmd.StdoutPipe()
 	must(t, err)
+	cmd.Stderr = cmd.Stdout // a panic of the server can be the failure
 	must(t, cmd.Start())
-	for lines := bufio.NewScanner(out); line == "" && lines.Scan(); {
+	for lines, panics := bufio.NewScanner(out), false; line == "" && lines.Scan(); {
+		panics = panics || strings.HasPrefix(lines.Text(), "panic: ")
+		if panics {
+			t.Log(lines.Text())
+		}
 		if strings.HasPrefix(lines.Text(), "=== CONT") {
 			seeds++
 		} else if failure.MatchString(lines.Text()) {
