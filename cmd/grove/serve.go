@@ -48,7 +48,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 				return config.Load(config.Sources{File: file, Environ: os.Environ(), Flags: flags})
 			}
 			isShared := file == "" && cmd.Flags().Changed("data.dir") // as when several servers start beside one koanf.yaml
-			file = cmp.Or(file, config.DefaultFile(), imageFile()) // so that a reload fails if the file is gone, and does not stop all frontends
+			file = cmp.Or(file, config.DefaultFile(), imageFile())    // so that a reload fails if the file is gone, and does not stop all frontends
 			cfg, err := load()
 			if err != nil {
 				return err

@@ -70,7 +70,7 @@ func NewPlan(from *Installed, wanted []Wanted) (*Plan, error) {
 	return p, nil
 }
 
-// keepingReads returns the JSON of a wanted rule. If the stored rule differs only in its mode, the rule goes on reading
+// keepingReads returns the JSON of a wanted rule. If the stored rule differs only in its mode, the rule keeps reading
 // other nodes as it does.
 func keepingReads(stored []byte, wanted admit.Rule, data []byte) []byte {
 	old, err := admit.ParseRule("", stored)
