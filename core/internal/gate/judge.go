@@ -5,12 +5,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/grove-coordination/grove/core/internal/compound"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
@@ -72,9 +74,14 @@ func (s *Session) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 	}
 }
 
-// AwaitAcknowledged waits until this member has applied all acknowledged writes. After an error, the write fails.
+// AwaitAcknowledged waits until this member has applied all acknowledged writes. Like a proposed write, it waits through an
+// outage for as long as the member keeps the client. After an error, the write fails.
 func (s *Session) AwaitAcknowledged(ctx context.Context) error {
+	const pause = 20 * time.Millisecond
 	err := s.cfg.Sync(ctx)
+	for err != nil && sleep.For(ctx, pause) {
+		err = s.cfg.Sync(ctx)
+	}
 	if err != nil {
 		s.cfg.Contention.Done(s.id)
 	}
