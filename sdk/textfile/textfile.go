@@ -7,15 +7,20 @@
 //
 // Data that is not text, such as the data of a node, is not for this package.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that adapters and commands can share it.
 package textfile
 
 import (
+	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	utf "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // Read returns the text of a file, as [Decode] does.
@@ -30,16 +35,28 @@ func Read(name string) (string, error) {
 // Decode returns data as UTF-8 without byte-order marks, in which every line ends with "\n". It accepts UTF-8, and UTF-16
 // with a byte-order mark. The error for other data is one line that begins with name, the line and the column, and it
 // shows no text of the file.
+//
+// The key of a NATS stream is derived from the result for nats.secret, so the result for a file must not change.
 func Decode(name string, data []byte) (string, error) {
-	text, err := toUTF8(data)
-	if err != nil {
-		return "", fmt.Errorf("%s:%w", name, err)
-	}
-	lines := strings.Split(newlines.Replace(text), "\n")
-	for i := range lines {
-		lines[i] = strings.TrimLeft(lines[i], mark)
+	decoded, _, _ := transform.Bytes(utf.BOMOverride(transform.Nop), data) // cannot fail: damage becomes utf8.RuneError
+	lines, intact := strings.Split(newlines.Replace(string(decoded)), "\n"), isIntact(data, decoded)
+	for i, line := range lines {
+		line = strings.TrimLeft(line, mark)
+		if at := strings.IndexFunc(line, func(r rune) bool { return r == 0 || r == utf8.RuneError && !intact }); at >= 0 {
+			return "", fmt.Errorf("%s:%d:%d: the text is not UTF-8, and not UTF-16 with a byte-order mark: save the file as UTF-8",
+				name, i+1, 1+utf8.RuneCountInString(line[:at]))
+		}
+		lines[i] = line
 	}
 	return strings.TrimRight(strings.Join(lines, "\n"), dosEnd), nil
+}
+
+// isIntact reports whether data has no damage, so that a utf8.RuneError in the decoded text is a character of the file.
+func isIntact(data, decoded []byte) bool {
+	return utf8.Valid(data) || slices.ContainsFunc([]utf.Endianness{utf.LittleEndian, utf.BigEndian}, func(order utf.Endianness) bool {
+		again, _ := utf.UTF16(order, utf.UseBOM).NewEncoder().Bytes(decoded) // cannot fail
+		return bytes.Equal(again, data)
+	})
 }
 
 const (
@@ -72,11 +89,4 @@ func Trim(value string) string {
 	return strings.TrimFunc(value, func(r rune) bool {
 		return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r)
 	})
-}
-
-// position is the line and the column of the character that follows text.
-func position(text string) string {
-	line := 1 + strings.Count(text, "\n")
-	column := 1 + utf8.RuneCountInString(text[strings.LastIndexByte(text, '\n')+1:])
-	return fmt.Sprintf("%d:%d", line, column)
 }

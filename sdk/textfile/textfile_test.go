@@ -48,17 +48,19 @@ func TestDecode(t *testing.T) {
 }
 
 func TestDecodeRefuses(t *testing.T) {
-	for saved, want := range map[string]string{
-		"a\nBüro \xfc":                              "f:2:6: byte 0xFC is not UTF-8 (Windows-1252 or another encoding): save the file as UTF-8",
-		wide(binary.LittleEndian, "name"):           "f:1:2: the text is UTF-16 without a byte-order mark: save the file as UTF-8",
-		wide(binary.BigEndian, "name"):              "f:1:1: the text is UTF-16 without a byte-order mark: save the file as UTF-8",
-		"a b\x00":                                   "f:1:4: a null character: this is not a text file",
-		"\xff\xfe\x00\x00a\x00\x00\x00":             "f:1:1: the text is UTF-32: save the file as UTF-8",
-		"\xff\xfea\x00b":                            "f:1:2: the text is UTF-16 and ends within a character: save the file as UTF-8",
-		"\xff\xfea\x00\x00\xd8b\x00":                "f:1:2: the text is damaged UTF-16: save the file as UTF-8",
-		"\xfe\xff\x00a\x00\n\xdc\x00":               "f:2:1: the text is damaged UTF-16: save the file as UTF-8",
-		wide(binary.LittleEndian, "\uFEFFname\x00"): "f:1:5: a null character: this is not a text file",
+	for saved, position := range map[string]string{
+		"a\nBüro \xfc":                              "2:6", // Windows-1252
+		"\uFEFFa\r\n\xfc":                           "2:1",
+		wide(binary.LittleEndian, "name"):           "1:2", // without a mark
+		wide(binary.BigEndian, "name"):              "1:1",
+		"a b\x00":                                   "1:4",
+		"\xff\xfe\x00\x00a\x00\x00\x00":             "1:1", // UTF-32
+		"\xff\xfea\x00b":                            "1:2", // ends within a character
+		"\xff\xfea\x00\x00\xd8b\x00":                "1:2", // half of a pair
+		"\xfe\xff\x00a\x00\n\xdc\x00":               "2:1",
+		wide(binary.LittleEndian, "\uFEFFname\x00"): "1:5",
 	} {
+		want := "f:" + position + ": the text is not UTF-8, and not UTF-16 with a byte-order mark: save the file as UTF-8"
 		if got, err := textfile.Decode("f", []byte(saved)); err == nil || err.Error() != want {
 			t.Errorf("%q: %q, %v; want %s", saved, got, err, want)
 		}
@@ -74,7 +76,7 @@ func TestReadValue(t *testing.T) {
 		"":                                    "the file is empty",
 		"\uFEFF \r\n":                         "the file is empty",
 		"ops:secret\nbob:other\n":             "the file has more than one line",
-		"ops:M\xfcller":                       "byte 0xFC is not UTF-8",
+		"ops:M\xfcller":                       "the text is not UTF-8",
 	} {
 		name := filepath.Join(t.TempDir(), "value.txt")
 		if err := os.WriteFile(name, []byte(saved), 0o600); err != nil {

@@ -28,7 +28,7 @@ func TestReadSecret(t *testing.T) {
 		":secret":             ": the file has no USER:PASSWORD",
 		"ops:":                ": the file has no USER:PASSWORD",
 		"ops:secret\nbob:x\n": ": the file has more than one line",
-		"ops:secret\xfc":      ":1:11: byte 0xFC is not UTF-8",
+		"ops:secret\xfc":      ":1:11: the text is not UTF-8",
 	} {
 		file := tempFile(t, content)
 		_, err := ReadSecret("--auth", "@"+file)

@@ -108,7 +108,7 @@ func TestConfigurationFilesAsPeopleSaveThem(t *testing.T) {
 		"node:\n\tid: n7\n": "file F: yaml: line 2: found character that cannot start any token; " +
 			"line 2 is indented with a tab, and YAML needs blanks",
 		"node: {id: n7}\nnode.id: n8\n": "node.id (file F): the file has this key twice",
-		"# B\xfcro\nnode: {id: n7}\n":   "F:1:4: byte 0xFC is not UTF-8 (Windows-1252 or another encoding): save the file as UTF-8",
+		"# B\xfcro\nnode: {id: n7}\n":   "F:1:4: the text is not UTF-8, and not UTF-16 with a byte-order mark: save the file as UTF-8",
 	} {
 		name := written(t, content)
 		if _, err := Load(Sources{File: name}); err == nil || strings.ReplaceAll(err.Error(), name, "F") != "configuration: "+want {

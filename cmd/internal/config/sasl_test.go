@@ -20,7 +20,7 @@ func TestSASLUsers(t *testing.T) {
 		{"listed", SASL{Users: []sasl.User{bob}}, []sasl.User{bob}, ""},
 		{"of a file", SASL{Users: []sasl.User{bob}, UsersFile: written(t, "# more\neve:hush\n")}, []sasl.User{bob, eve}, ""},
 		{"saved by Windows", SASL{UsersFile: written(t, "\uFEFFbob:secret\r\neve: hush \r\n")}, []sasl.User{bob, eve}, ""},
-		{"no UTF-8", SASL{UsersFile: written(t, "bob:secret\neve:hush\xfc")}, nil, ":2:9: byte 0xFC is not UTF-8"},
+		{"no UTF-8", SASL{UsersFile: written(t, "bob:secret\neve:hush\xfc")}, nil, ":2:9: the text is not UTF-8"},
 		{"no file", SASL{UsersFile: "nowhere"}, nil, "sasl.users_file"},
 		{"a bad line", SASL{UsersFile: written(t, "eve:hush\nhush\n")}, nil, "user 2"},
 		{"twice", SASL{Users: []sasl.User{bob}, UsersFile: written(t, "bob:hush")}, nil, `"bob" is in sasl.users`},

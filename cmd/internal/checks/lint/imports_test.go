@@ -35,21 +35,22 @@ var impure = []string{
 
 // rules are the import rules of the house, the narrow ones before the wide ones.
 var rules = []rule{
-	{rooms: []string{"sdk", "sdk/textfile", "sdk/onethread", "sdk/simtest", "sdk/internal/outcome"}},
+	{rooms: []string{"sdk", "sdk/durable", "sdk/onethread", "sdk/simtest", "sdk/internal/outcome"}},
+	{rooms: []string{"sdk/textfile", "sdk/digest"}, ours: []string{"sdk"}, others: []string{"golang.org/x/text/..."}},
 	{rooms: []string{"sdk/pemfile"}, ours: []string{"sdk/textfile"}},
-	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest", "sdk/usage", "sdk/wire/watchext"}, ours: []string{"sdk"}},
+	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/usage", "sdk/wire/watchext"}, ours: []string{"sdk"}},
 	{rooms: []string{"sdk/budget"}, ours: []string{"sdk", "sdk/usage"}},
-	{rooms: []string{"sdk/access"}, ours: []string{"sdk", "sdk/internal/outcome"}, others: []string{"golang.org/x/crypto/argon2", "golang.org/x/crypto/bcrypt"}},
+	{rooms: []string{"sdk/access"}, ours: []string{"sdk", "sdk/digest", "sdk/internal/outcome"}, others: []string{"golang.org/x/crypto/argon2", "golang.org/x/crypto/bcrypt"}},
 	{rooms: []string{"sdk/access/granted"}, ours: []string{"sdk", "sdk/access"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
 	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest"}},
 	{rooms: []string{"sdk/validators/schema/..."}, ours: []string{"sdk", "sdk/validators/..."}, others: everything},
 	{rooms: []string{"sdk/clienttest"}, ours: []string{"sdk/...", "core/...", "adapters/zookeeper"}},
 	{rooms: []string{"sdk/history"}, ours: []string{"sdk"}, others: []string{"github.com/rogpeppe/go-internal/diff"}},
-	{rooms: []string{"sdk/recipes"}, ours: []string{"sdk", "sdk/client"}},
+	{rooms: []string{"sdk/recipes"}, ours: []string{"sdk", "sdk/client", "sdk/durable"}},
 	{rooms: []string{"sdk/mirror", "sdk/mirror/internal/asof"}, ours: []string{"sdk", "sdk/client", "sdk/mirror/internal/asof"}},
 	{rooms: []string{"sdk/mirror/natsmirror"}, ours: []string{"sdk", "sdk/mirror/..."}, others: []string{"github.com/nats-io/nats.go/..."}},
-	{rooms: []string{"sdk/client/..."}, ours: []string{"sdk", "sdk/wire", "sdk/client/...", "sdk/wire/watchext", "sdk/internal/outcome"}},
+	{rooms: []string{"sdk/client/..."}, ours: []string{"sdk", "sdk/digest", "sdk/wire", "sdk/client/...", "sdk/wire/watchext", "sdk/internal/outcome"}},
 	{rooms: []string{"sdk/plugin/..."}, ours: []string{"sdk", "sdk/budget", "sdk/plugin/..."}, others: everything},
 	{rooms: []string{"sdk/sdktest"}, ours: []string{"sdk"}, others: everything},
 
@@ -65,7 +66,7 @@ var rules = []rule{
 	},
 	{rooms: []string{"core/internal/accounts"}, ours: []string{"sdk", "sdk/access", "core/history", "core/tree", "core/internal/feature"}, never: impure},
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/histogram", "core/internal/leap", "core/internal/planted", "core/internal/probe", "core/internal/question",
-		"core/internal/bulk", "core/internal/sleep", "core/internal/timescale", "core/internal/varint", "core/replica/..."}, others: everything},
+		"core/internal/bulk", "core/internal/sleep", "core/internal/timescale", "core/internal/varint", "core/replica/...", "sdk/durable"}, others: everything},
 	{rooms: []string{"core/internal/native/..."}, ours: []string{"sdk", "sdk/validators/...", "core/internal/native/..."}, others: everything},
 	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/access", "sdk/budget", "sdk/digest", "sdk/usage", "core/...", "sdk/wire/watchext"}, others: everything},
 

@@ -25,7 +25,7 @@ func TestBadCases(t *testing.T) {
 		"":          "the file has no cases",
 		"cases:\n- {set: /a, expect: admit}\n---\ncases: []": "line 4: a second YAML document",
 		"cases:\n- {set: /a, expect: admit, set: /b}":        `mapping key "set" already defined`,
-		"cases: [{set: /a, data: \"M\xfcnchen\"}]":           "cases.yaml:1:27: byte 0xFC is not UTF-8",
+		"cases: [{set: /a, data: \"M\xfcnchen\"}]":           "cases.yaml:1:27: the text is not UTF-8",
 		"casess: []":                       `line 1: unknown key "casess"`,
 		"- a":                              "line 1: expected a mapping, and found a list",
 		"cases: {set: /a}":                 "line 1: expected a list, and found a mapping",

@@ -14,7 +14,7 @@ func TestReadSettings(t *testing.T) {
 		{"names.txt", `{"a": 1`, `"{\"a\": 1"`, ""},
 		{"schema.json", "\uFEFF{\"a\": 1}\r\n", "{\"a\": 1}\n", ""},
 		{"schema.txt", `[{"a": 1}, {"a": 2}]`, `[{"a": 1}, {"a": 2}]`, ""},
-		{"schema.json", "{\"a\": \"B\xfcro\"}", "", "schema.json:1:9: byte 0xFC is not UTF-8"},
+		{"schema.json", "{\"a\": \"B\xfcro\"}", "", "schema.json:1:9: the text is not UTF-8"},
 		{"schema.json", "{\"a\": 1,\n}", "", "schema.json: line 2: invalid character '}'"},
 		{"schema.JSON", "{\"a\": 1}\n{}", "", "schema.JSON: line 2: invalid character '{' after top-level value"},
 		{"schema.txt", "{\"a\": [{\n\"b\": 1,\n\"b\": 2}]}", "", `schema.txt: line 3: "b": the object has this key twice`},

@@ -14,6 +14,9 @@ import (
 	"strings"
 	"text/template"
 	"text/template/parse"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // ErrNoRoot is the result for a tree without a root. Only a service may lack it, after its last instance has gone.
@@ -33,10 +36,12 @@ type Template struct {
 	warned map[string]string // the invalid instances of the last rendering
 }
 
-// Parse parses the text of a template. Errors contain the name.
+// Parse parses the text of a template. Errors contain the name. A byte-order mark names the encoding, and is no part of the
+// output. The output has the line ends of the template, and without a mark also its encoding.
 func Parse(name, text string) (*Template, error) {
-	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") || strings.Contains(text, "{\x00{\x00") {
-		return nil, fmt.Errorf("the template %s is in UTF-16 or UTF-32; save it as UTF-8", name)
+	text, _, _ = transform.String(unicode.BOMOverride(transform.Nop), text) // cannot fail
+	if strings.Contains(text, "{\x00") {
+		return nil, fmt.Errorf("the template %s is in UTF-32, or in UTF-16 without a byte-order mark; save it as UTF-8", name)
 	}
 	parsed, err := template.New(name).Option("missingkey=error").Funcs(functions(nil)).Parse(text)
 	if err != nil {

@@ -121,7 +121,20 @@ func TestAliasesCannotExpandWithoutLimit(t *testing.T) {
 	}
 }
 
-func TestTemplateInUTF16IsRefused(t *testing.T) {
+func TestTemplatesAsWindowsSavesThem(t *testing.T) {
+	for saved, want := range map[string]string{
+		"\uFEFFä{{1}}\r\n": "ä1\r\n",
+		"\xff\xfe\xe4\x00{\x00{\x001\x00}\x00}\x00\r\x00\n\x00": "ä1\r\n",
+		"\xe4{{1}}\r\n": "\xe41\r\n",
+	} {
+		parsed, err := Parse("test", saved)
+		if err != nil {
+			t.Fatalf("%q: %v", saved, err)
+		}
+		if got, err := parsed.Render(t.Context(), flatTree{".": ""}, nil); err != nil || string(got) != want {
+			t.Errorf("%q: %q, %v", saved, got, err)
+		}
+	}
 	if _, err := Parse("test", "a\x00{\x00{\x00.\x00}\x00}\x00"); err == nil || !strings.Contains(err.Error(), "UTF-16") {
 		t.Errorf("the error is %v", err)
 	}

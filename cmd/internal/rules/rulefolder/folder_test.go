@@ -71,7 +71,7 @@ func TestMistakesGetOneLine(t *testing.T) {
 		{"b.rule.yaml", clean + "previous: x", `no key "previous"`},
 		{"b.rule.yaml", clean + "cel: x", `"cel" already defined`},
 		{"b.rule.yaml", clean + "---\n" + clean, "a second YAML document"},
-		{"b.rule.yaml", clean + "message: M\xfcnchen", "b.rule.yaml:3:11: byte 0xFC is not UTF-8"},
+		{"b.rule.yaml", clean + "message: M\xfcnchen", "b.rule.yaml:3:11: the text is not UTF-8"},
 		{"b.rule.yaml", clean + "schema:", "line 3: schema: the key has no value"},
 		{"b.rule.yaml", clean + "message: {{ new.a }}", "a key must be a text; if a message begins with {{"},
 		{"b.rule.yaml", "[a]: 1", "line 1: expected a text, and found a list"},
