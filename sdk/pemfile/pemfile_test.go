@@ -67,14 +67,12 @@ func TestAuthorities(t *testing.T) {
 		"mark at the beginning":         "\uFEFF" + a + b,
 		"mark in the middle":            a + "\uFEFF" + b,
 		"no newline between them":       strings.TrimSpace(a) + strings.TrimSpace(b),
-		"mark and no newline":           strings.TrimSpace(a) + "\uFEFF" + b,
 		"Windows lines in one":          a + windows(b),
 		"text around":                   "Office CA: a\n" + a + "second\n=====\n" + b + "end",
 		"text before on the same line":  "a: " + a + "b: " + b,
-		"indented":                      "  " + strings.ReplaceAll(a+b, "\n", "\n  "),
+		"blanks behind the lines":       strings.ReplaceAll(a+b, "\n", " \t\r\n"),
 		"blank lines":                   strings.ReplaceAll(a, "\n", "\n\n") + b,
 		"a key between them":            a + key + b,
-		"newlines as in a JSON string":  strings.ReplaceAll(a+b, "\n", `\n`),
 		"an older name":                 strings.ReplaceAll(a, "CERT", "X509 CERT") + b,
 		"UTF-16":                        string(wide),
 		"old Macintosh lines":           strings.ReplaceAll(a+b, "\n", "\r"),
@@ -93,14 +91,16 @@ func TestAuthoritiesRefuses(t *testing.T) {
 	block, _ := pem.Decode([]byte(a))
 	other := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: block.Bytes[:100]}))
 	for name, test := range map[string]struct{ text, want string }{
-		"empty":             {"", " holds no certificate"},
-		"only a key":        {key, " holds no certificate"},
-		"cut short":         {a + strings.Join(lines[:3], ""), ":LINE: the certificate is damaged"},
-		"line is missing":   {strings.Join(append(lines[:2:2], lines[3:]...), "") + a, ":1: certificate: "},
-		"no end before one": {strings.Join(lines[:len(lines)-2], "") + a, ":1: the certificate is damaged"},
-		"not a certificate": {a + other, "LINE: certificate: "},
-		"DER":               {string(block.Bytes), " is DER or PKCS #12, and not PEM: convert it with openssl"},
-		"another encoding":  {a + "B\xfcro", "is not UTF-8"},
+		"empty":               {"", " holds no certificate"},
+		"only a key":          {key, " holds no certificate"},
+		"cut short":           {a + strings.Join(lines[:3], ""), ":LINE: the PEM block is damaged"},
+		"line is missing":     {strings.Join(append(lines[:2:2], lines[3:]...), "") + a, ": certificate 1: "},
+		"no end before one":   {strings.Join(lines[:len(lines)-2], "") + a, ":1: the PEM block is damaged"},
+		"not a certificate":   {a + other, ": certificate 2: "},
+		"indented":            {a + strings.ReplaceAll(a, "\n", "\n  "), ":LINE: the PEM block is damaged"},
+		"as in a JSON string": {strings.ReplaceAll(a, "\n", `\n`), ":1: the PEM block is damaged"},
+		"DER":                 {string(block.Bytes), "convert DER or PKCS #12 to PEM with openssl"},
+		"another encoding":    {a + "B\xfcro", "is not UTF-8"},
 	} {
 		path := file(t, test.text)
 		_, err := pemfile.Authorities(path)
@@ -119,7 +119,7 @@ func TestKeyPair(t *testing.T) {
 	for name, test := range map[string]struct{ chain, key, want string }{
 		"plain":               {a, key, ""},
 		"chain":               {a + b, key, ""},
-		"authority first":     {b + a, key, ""},
+		"authority first":     {b + a, key, "the first certificate in"},
 		"Windows":             {"\uFEFF" + windows(a), "\uFEFF" + windows(key), ""},
 		"both in both":        {key + a, a + key, ""},
 		"parameters":          {a, parameters + key, ""},
