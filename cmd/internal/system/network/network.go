@@ -67,14 +67,22 @@ func WithDialer(ctx context.Context, config client.Config) client.Config {
 	return config
 }
 
-// HTTPClient returns a client for the ports of servers, which ignores HTTP_PROXY and HTTPS_PROXY as all other connections to
-// servers do. secure is its configuration for HTTPS, or nil.
+// HTTPClient returns a client for the ports of servers, which ignores HTTP_PROXY and HTTPS_PROXY. secure is its
+// configuration for HTTPS, or nil.
 func HTTPClient(ctx context.Context, secure *tls.Config) *http.Client {
 	transport := &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}
 	if n, ok := ctx.Value(key{}).(Network); ok {
 		transport.DialContext = n.DialContext
 	}
 	return &http.Client{Transport: transport}
+}
+
+// AdminClient returns a client for an admin port without TLS, which follows HTTP_PROXY and NO_PROXY.
+func AdminClient(ctx context.Context) *http.Client {
+	if _, ok := ctx.Value(key{}).(Network); ok {
+		return HTTPClient(ctx, nil)
+	}
+	return &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
 }
 
 // DownloadClient returns a client for the internet, which uses the proxy that the environment names.
