@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
+	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
 // Source is what a ZooKeeper server is started with.
@@ -61,7 +62,7 @@ func readProperties(name string) ([]entry, error) {
 
 // decodeProperties returns the entries in the contents of such a file.
 func decodeProperties(name string, data []byte) ([]entry, error) {
-	text, err := decodeLatin(name, data)
+	text, err := textfile.Decode(name, data)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +132,7 @@ func (s *Source) readID(name, id string) error {
 	where := "--id"
 	if data, ok := s.get("dataDir"); id == "" && ok {
 		where = s.find(data, name, filepath.Join(data.value, "myid"))
-		text, err := readLatin(where)
+		text, err := textfile.Read(where)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -179,6 +180,12 @@ func (s *Source) find(from entry, config, path string) string {
 	s.aside = append(s.aside, imported.Note{Where: from.where, Key: from.key, Text: fmt.Sprintf(
 		"reads %s, because there is no file %s; ZooKeeper would look only there", beside, path)})
 	return beside
+}
+
+// exists reports whether there is a file or a folder.
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // add appends entries. An entry of a file overrides a property of the Java command line, because ZooKeeper sets the property

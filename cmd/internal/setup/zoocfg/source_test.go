@@ -33,7 +33,7 @@ func TestPathsStartFromTheWorkingFolder(t *testing.T) {
 	}
 }
 
-// TestEncodings: UTF-16 is read, a byte-order mark is dropped, and other bytes than UTF-8 are ISO 8859-1.
+// TestEncodings: UTF-16 is read, a byte-order mark is dropped, and ISO 8859-1 is refused.
 func TestEncodings(t *testing.T) {
 	t.Chdir(t.TempDir())
 	wide := "\xff\xfe"
@@ -42,13 +42,17 @@ func TestEncodings(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		wide: "dir: /dä/grove",
-		"\uFEFFdataDir=/d\xc3\xa4\nclientPort=2182\n": "dir: /dä/grove",
-		"# \xe4\ndataDir=/d\xe4\nclientPort=2182\n":   "dir: /dä/grove",
+		"\uFEFFdataDir=/d\xc3\xa4\nclientPort=2182\n":                "dir: /dä/grove",
+		"dataDir=/${d}\\\r\n  \\u00e4 \r\n# C:\\\r\nclientPort=2182": "dir: /${d}ä/grove",
 	} {
 		write(t, "zoo.cfg", text)
 		if got := translated(t, "zoo.cfg", nil, ""); !strings.Contains(got, want) || !strings.Contains(got, ":2182") {
 			t.Errorf("%q: %s", text, got)
 		}
+	}
+	write(t, "zoo.cfg", "clientPort=2182\ndataDir=/d\xe4\n")
+	if got := translated(t, "zoo.cfg", nil, ""); !strings.HasPrefix(got, "error: zoo.cfg:2:11: the text is not UTF-8") {
+		t.Errorf("ISO 8859-1: %s", got)
 	}
 }
 
