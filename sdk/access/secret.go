@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/crypto/argon2"
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/grove-coordination/grove/sdk/digest"
 )
 
 // Password is what a cluster stores of a password.
@@ -48,7 +50,7 @@ func HashPassword(user, password string, sasl bool) (*Password, error) {
 	encode := base64.RawStdEncoding.EncodeToString
 	p := &Password{Hash: hashPrefix + encode(salt) + "$" + encode(derive(password, salt))}
 	if sasl {
-		sum := md5.Sum([]byte(latin1(user) + ":zk-sasl-md5:" + latin1(password)))
+		sum := digest.SASLSecret(user, "zk-sasl-md5", password)
 		p.SASL = sum[:]
 	}
 	return p, nil
@@ -69,18 +71,6 @@ func CheckPassword(password string) error {
 
 func derive(password string, salt []byte) []byte {
 	return argon2.IDKey([]byte(password), salt, hashPasses, hashKiB, 1, keyBytes)
-}
-
-// latin1 returns a text in ISO 8859-1 if that can write it, as RFC 2831 hashes it.
-func latin1(text string) string {
-	out := make([]byte, 0, len(text))
-	for _, r := range text {
-		if r > 0xff {
-			return text
-		}
-		out = append(out, byte(r))
-	}
-	return string(out)
 }
 
 // Valid reports whether the password has the form that HashPassword gives it.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/digest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -90,7 +91,7 @@ func (l *saslLogin) response() []byte {
 
 // proof is the response-value of RFC 2831: with the method AUTHENTICATE the client's, with none the server's.
 func (l *saslLogin) proof(method string) string {
-	secret := md5.Sum([]byte(narrow(l.user) + ":" + narrow(l.realm) + ":" + narrow(l.password)))
+	secret := digest.SASLSecret(l.user, l.realm, l.password)
 	session := hashed(string(secret[:]) + ":" + l.nonce + ":" + l.cnonce)
 	return hashed(session + ":" + l.nonce + ":00000001:" + l.cnonce + ":auth:" + hashed(method+":"+saslURI))
 }
@@ -98,18 +99,6 @@ func (l *saslLogin) proof(method string) string {
 func hashed(text string) string {
 	sum := md5.Sum([]byte(text))
 	return hex.EncodeToString(sum[:])
-}
-
-// narrow is text in ISO 8859-1 if it has no other characters, as the RFC demands before hashing.
-func narrow(text string) string {
-	out := make([]byte, 0, len(text))
-	for _, r := range text {
-		if r > 0xff {
-			return text
-		}
-		out = append(out, byte(r))
-	}
-	return string(out)
 }
 
 func quoted(text string) string {

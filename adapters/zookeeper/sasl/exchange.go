@@ -7,6 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"github.com/grove-coordination/grove/sdk/digest"
 )
 
 // ErrFailed is wrapped by every error of Step: nobody was authenticated. What else such an error says is for the log of
@@ -27,7 +31,7 @@ func NewServer(users []User) *Server { return newServer("zookeeper", "zk-sasl-md
 func newServer(service, host string, users []User) *Server {
 	s := &Server{uri: service + "/" + host, realm: host, secrets: make(map[string]secret, len(users))}
 	for _, user := range users {
-		s.secrets[user.Name] = newSecret(user.Name, s.realm, user.Password)
+		s.secrets[user.Name] = digest.SASLSecret(user.Name, s.realm, user.Password)
 	}
 	rand.Read(s.nobody[:])
 	return s
@@ -86,7 +90,7 @@ func (e *Exchange) verify(token []byte) ([]byte, string, error) {
 	}
 	user := said["username"]
 	if said["charset"] == "" {
-		user = widen(user)
+		user, _ = charmap.ISO8859_1.NewDecoder().String(user) // every byte is a character
 	}
 	e.claimed = user
 	p := proof{nonce: e.nonce, cnonce: said["cnonce"], count: said["nc"], uri: said["digest-uri"], authzid: said["authzid"]}

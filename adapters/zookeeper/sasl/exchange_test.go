@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/grove-coordination/grove/sdk/digest"
 )
 
 // TestRFC is the example of RFC 2831, section 4.
@@ -35,7 +37,7 @@ func login(t *testing.T, s *Server, name, password string, other map[string]stri
 		t.Fatalf("challenge %q: %v", challenge, err)
 	}
 	p := proof{ // of what is said, so that nothing but what is said can be wrong with it
-		secret: newSecret(name, cmp.Or(other["realm"], told["realm"]), password), nonce: cmp.Or(other["nonce"], told["nonce"]), cnonce: "c",
+		secret: digest.SASLSecret(name, cmp.Or(other["realm"], told["realm"]), password), nonce: cmp.Or(other["nonce"], told["nonce"]), cnonce: "c",
 		count: cmp.Or(other["nc"], "00000001"), uri: cmp.Or(other["digest-uri"], "zookeeper/zk-sasl-md5"), authzid: other["authzid"],
 	}
 	response := p.of("AUTHENTICATE")
@@ -113,7 +115,7 @@ func TestOnce(t *testing.T) {
 	if string(first) == string(second) {
 		t.Fatalf("two exchanges with %s", first)
 	}
-	p := proof{secret: newSecret("bob", server.realm, "secret"), nonce: one.nonce, cnonce: "c", count: "00000001", uri: server.uri}
+	p := proof{secret: digest.SASLSecret("bob", server.realm, "secret"), nonce: one.nonce, cnonce: "c", count: "00000001", uri: server.uri}
 	token := fmt.Appendf(nil, `username=bob,realm=zk-sasl-md5,nonce=%s,cnonce=c,nc=00000001,digest-uri="%s",response=%s`,
 		p.nonce, p.uri, p.of("AUTHENTICATE"))
 	if _, user, err := one.Step(token); user != "bob" || err != nil {

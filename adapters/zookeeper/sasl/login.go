@@ -5,6 +5,8 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
+
+	"github.com/grove-coordination/grove/sdk/digest"
 )
 
 // Login is the client's side of one exchange.
@@ -21,7 +23,7 @@ func (l *Login) Respond(challenge []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: the server does not offer DIGEST-MD5", ErrFailed)
 	}
 	l.proof = proof{
-		secret: newSecret(l.Name, said["realm"], l.Password), nonce: said["nonce"], cnonce: rand.Text(), count: "00000001",
+		secret: digest.SASLSecret(l.Name, said["realm"], l.Password), nonce: said["nonce"], cnonce: rand.Text(), count: "00000001",
 		uri: l.Service + "/" + l.Host,
 	}
 	return fmt.Appendf(nil, `charset=utf-8,username=%s,realm=%s,nonce=%s,nc=%s,cnonce=%s,digest-uri=%s,response=%s,qop=auth`,

@@ -38,28 +38,3 @@ func ParseUsers(texts []string) ([]User, error) {
 
 // secret is all that the server needs of a password: the hash of name, realm and password.
 type secret [md5.Size]byte
-
-func newSecret(name, realm, password string) secret {
-	return md5.Sum([]byte(narrow(name) + ":" + narrow(realm) + ":" + narrow(password)))
-}
-
-// narrow is text in ISO 8859-1 where that can write it, as the RFC has it hashed; else it stays UTF-8.
-func narrow(text string) string {
-	out := make([]byte, 0, len(text))
-	for _, r := range text {
-		if r > 0xff {
-			return text
-		}
-		out = append(out, byte(r))
-	}
-	return string(out)
-}
-
-// widen is text that came in ISO 8859-1 as UTF-8.
-func widen(text string) string {
-	out := make([]rune, len(text))
-	for i := range len(text) {
-		out[i] = rune(text[i])
-	}
-	return string(out)
-}
