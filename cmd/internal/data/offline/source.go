@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/mattn/go-isatty"
+	"golang.org/x/term"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
@@ -98,7 +98,7 @@ func readPipe(name string, pipe io.Reader) (Source, error) {
 
 func isTerminal(stream any) bool {
 	f, ok := stream.(*os.File)
-	return ok && isatty.IsTerminal(f.Fd())
+	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 // isSameFile reports whether a standard stream is the file of info.
