@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/clientip"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -73,7 +74,7 @@ func (s *Server) logIn(host sdk.Host, r *http.Request) (login accountLogin) {
 	if s.cfg.Account == nil || user == "" && !access.IsToken(secret) && !ofProvider {
 		return accountLogin{err: sdk.ErrNoAccount}
 	}
-	address, _, _ := net.SplitHostPort(r.RemoteAddr) // "" if it is not known
+	address := clientip.Of(r.RemoteAddr)
 	ctx := r.Context()
 	if status, err := host.Status(ctx); err == nil && !status.Serving {
 		var cancel context.CancelFunc
@@ -158,7 +159,7 @@ func (s *Server) admit(r *http.Request) error {
 	if !given || s.cfg.Logins == nil {
 		return nil
 	}
-	address, _, _ := net.SplitHostPort(r.RemoteAddr) // "" if it is not known
+	address := clientip.Of(r.RemoteAddr)
 	attempt := sdk.LoginAttempt{Frontend: s.Name(), Mechanism: sdk.MechanismBasic, Address: address, User: user, Password: password}
 	onlySuper := r.URL.Path == "/feed" || r.URL.Path == "/top" || isProfile(r)
 	if onlySuper && !s.cfg.Super(user, password) {
@@ -171,7 +172,7 @@ func (s *Server) admit(r *http.Request) error {
 // certificate.
 func (s *Server) reportCertificate(conn net.Conn, state http.ConnState) {
 	if secure, ok := conn.(*tls.Conn); ok && state == http.StateClosed { // Handshake returns the past result
-		address, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+		address := clientip.Of(conn.RemoteAddr().String())
 		sdk.ReportCertificate(s.cfg.Logins, s.Name(), address, secure.Handshake())
 	}
 }

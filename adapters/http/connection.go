@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/grove-coordination/grove/adapters/internal/clientip"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -30,7 +31,7 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	client := sdk.Admit(l.host, frontend, name(conn.RemoteAddr().String()), func(error) { _ = conn.Close() })
+	client := sdk.Admit(l.host, frontend, clientip.Of(conn.RemoteAddr().String()), func(error) { _ = conn.Close() })
 	return &connection{Conn: conn, client: client, hold: client.Hold()}, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/adapters/internal/clientip"
 	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -67,7 +68,7 @@ func (g *logins) routes() []route { return []route{{"GET /v1/whoami", "path", pl
 
 // identify sets the login and the proof of a call. It returns an error if the server does not serve this caller.
 func (g *logins) identify(c *call) error {
-	c.login.address = name(c.r.RemoteAddr)
+	c.login.address = clientip.Of(c.r.RemoteAddr)
 	c.proof.who = []sdk.Identity{{Scheme: "ip", ID: c.login.address}}
 	if g.edition != nil {
 		c.login.edition = g.edition()

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/internal/accept"
+	"github.com/grove-coordination/grove/adapters/internal/clientip"
 	"github.com/grove-coordination/grove/adapters/internal/httplog"
 	"github.com/grove-coordination/grove/adapters/internal/linger"
 	"github.com/grove-coordination/grove/sdk"
@@ -146,7 +147,7 @@ func name(host string) string {
 func (s *Server) changeState(conn net.Conn, state http.ConnState) {
 	if secure, ok := conn.(*tls.Conn); ok {
 		if conn = secure.NetConn(); state == http.StateClosed { // Handshake returns the past result
-			sdk.ReportCertificate(s.cfg.Logins, frontend, name(conn.RemoteAddr().String()), secure.Handshake())
+			sdk.ReportCertificate(s.cfg.Logins, frontend, clientip.Of(conn.RemoteAddr().String()), secure.Handshake())
 		}
 	}
 	conn.(*connection).changeState(state)

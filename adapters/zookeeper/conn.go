@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/clientip"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
@@ -54,7 +55,7 @@ type conn struct {
 
 func newConn(s *Server, socket net.Conn) *conn {
 	counters := stats.NewConn(socket.RemoteAddr())
-	from := address(socket.RemoteAddr())
+	from := clientip.Of(socket.RemoteAddr().String())
 	in := newReadAhead(socket, &s.readAhead)
 	c := &conn{
 		server:  s,

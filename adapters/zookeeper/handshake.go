@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/netip"
 	"os"
 	"time"
 
@@ -91,14 +89,6 @@ func (c *conn) login(r *wire.ConnectRequest) sdk.Login {
 		Require:    c.auth.require,
 		AnyKeyUser: true,
 	}
-}
-
-// address is the bare address of a peer: no port, no zone, and IPv4 as such even where it comes in an IPv6 socket.
-func address(remote net.Addr) string {
-	if at, err := netip.ParseAddrPort(remote.String()); err == nil {
-		return at.Addr().Unmap().WithZone("").String()
-	}
-	return remote.String()
 }
 
 // lateOpening is how long a session takes to open until the server watches whether its client still waits.

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -135,6 +136,44 @@ func TestRequireLoginAtEveryPort(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The link of 127.0.0.1 logs in a client that reaches localhost at ::1.
+func TestBothLoopbackAddressesHaveOneIdentity(t *testing.T) {
+	ctx, first, host := t.Context(), filepath.Join(t.TempDir(), "admin"), "127.0.0.1"
+	if trial, err := net.Listen("tcp", "[::1]:0"); err == nil && trial.Close() == nil {
+		host = "[::1]"
+	}
+	expect(t, os.WriteFile(first, []byte("admin:a long secret"), 0o600), "")
+	const free = "localhost:0"
+	server := must(embedded.Start(ctx, small(t, map[string]any{
+		"auth.require_login": true, "auth.first_admin": first, "listen.zookeeper": free, "listen.http": free, "etcd.listen": free,
+	})))
+	defer server.Close()
+	at, other := server.Addresses(), strings.NewReplacer("127.0.0.1", host, "localhost", host).Replace
+	login := client.Credential{Scheme: sdk.SchemeAccount, Secret: []byte("admin:a long secret")}
+	admin := must(network.DialSession(ctx, client.Config{Servers: []string{at.ZooKeeper}, Auth: []client.Credential{login}}))
+	defer admin.Close()
+	local := sdk.Identity{Scheme: "ip", ID: "127.0.0.1"}
+	must(access.Do(ctx, admin, access.Request{Do: access.AddAccount, Name: "ann", Identities: []sdk.Identity{local}}))
+	must(admin.Create(ctx, "/color", []byte("blue"), 0, []sdk.ACL{{Perms: sdk.PermAll, Identity: local}}))
+
+	session, err := network.DialSession(ctx, client.Config{Servers: []string{other(at.ZooKeeper)}})
+	if err == nil {
+		_, _, err = session.Get(ctx, "/color")
+		session.Close()
+	}
+	if err != nil {
+		t.Errorf("ZooKeeper: %v", err)
+	}
+	for _, test := range []struct{ url, body, want string }{
+		{at.HTTP + "/v1/node?path=/color", "", "blue"},
+		{at.Etcd + "/v3/kv/put", `{"key":"YQ==","value":"Yg=="}`, "revision"},
+	} {
+		if got := firstReply(ctx, network.HTTPClient(ctx, nil), other(test.url), test.body, ""); !strings.Contains(got, test.want) {
+			t.Errorf("%s: got %s, want %s", other(test.url), got, test.want)
+		}
+	}
 }
 
 // firstReply returns the status of a request, and the first JSON value of its response, which may be a stream.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc/peer"
 
+	"github.com/grove-coordination/grove/adapters/internal/clientip"
 	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
@@ -101,7 +102,7 @@ func CertificateOf(ctx context.Context) Certificate {
 // Admit returns a connection that is a client until it is closed. Its remote address leads to the client; see [Begin].
 func (all *Clients) Admit(raw net.Conn, certificate Certificate) net.Conn {
 	remote := raw.RemoteAddr()
-	host, _, _ := net.SplitHostPort(remote.String())
+	host := clientip.Of(remote.String())
 	account := all.budget.Open(host, func(why error) {
 		all.disconnected.Add(1)
 		all.log.Warn("one of etcd's clients is disconnected", "remote", remote.String(), "reason", why)

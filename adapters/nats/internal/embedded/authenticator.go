@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nkeys"
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/grove-coordination/grove/adapters/internal/clientip"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -133,7 +134,7 @@ func attemptOf(c server.ClientAuthentication) sdk.LoginAttempt {
 		}
 	}
 	if remote, ok := c.RemoteAddress().(*net.TCPAddr); ok {
-		attempt.Address = remote.IP.String()
+		attempt.Address = clientip.Of(remote.String())
 	}
 	return attempt
 }

@@ -34,8 +34,7 @@ func Second(address string, first net.Addr, log *slog.Logger) net.Listener {
 	return second
 }
 
-// Both returns a listener that accepts the connections of first and of its [Second]. A client at ::1 gets the IP address of
-// first, so that an ACL or a link for 127.0.0.1 holds whichever address of localhost the client picks.
+// Both returns a listener that accepts the connections of first and of its [Second].
 func Both(address string, first net.Listener, log *slog.Logger) net.Listener {
 	if _, isSocket := first.(*net.TCPListener); !isSocket {
 		return first
@@ -68,9 +67,6 @@ type accepted struct {
 func (p *pair) pass(from net.Listener) {
 	for p.open.Err() == nil {
 		conn, err := from.Accept()
-		if err == nil && from == p.second { // the address is not shared yet, and a wrapper would hide the socket from the ports
-			conn.RemoteAddr().(*net.TCPAddr).IP = p.Addr().(*net.TCPAddr).IP
-		}
 		select {
 		case p.accepted <- accepted{conn, err}:
 		case <-p.open.Done():

@@ -37,8 +37,8 @@ func TestWhichAddressesGetASecondPort(t *testing.T) {
 	}
 }
 
-// A client keeps the identity ip:127.0.0.1 whichever address it picks, and the ports get the socket itself.
-func TestClientsOfBothAddressesLookAlike(t *testing.T) {
+// The ports get the socket itself, with the address that the client has.
+func TestBothAddressesAreAccepted(t *testing.T) {
 	first, second, usable := open(t)
 	port, addresses := Both("localhost:0", first, slog.New(slog.DiscardHandler)), []string{first.Addr().String()}
 	if usable {
@@ -53,7 +53,7 @@ func TestClientsOfBothAddressesLookAlike(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, isSocket := conn.(*net.TCPConn); !isSocket || !strings.HasPrefix(conn.RemoteAddr().String(), "127.0.0.1:") {
+		if _, isSocket := conn.(*net.TCPConn); !isSocket || conn.RemoteAddr().String() != client.LocalAddr().String() {
 			t.Errorf("the client of %s is a %T from %s", address, conn, conn.RemoteAddr())
 		}
 		_, _ = client.Close(), conn.Close()
