@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 // Settings are typed values that a program follows while it runs. Each is a [Setting]. A new value that cannot be read as
@@ -198,17 +198,8 @@ func (s *Settings) save() error {
 	if err != nil {
 		return err
 	}
-	next, err := os.CreateTemp(filepath.Dir(s.file), filepath.Base(s.file)+".*")
-	if err != nil {
+	if err := durable.WriteFile(s.file, append(data, '\n'), 0o600); err != nil {
 		return fmt.Errorf("save last good settings: %w", err)
-	}
-	_, err = next.Write(append(data, '\n'))
-	err = errors.Join(err, next.Sync(), next.Close())
-	if err == nil {
-		err = os.Rename(next.Name(), s.file)
-	}
-	if err != nil {
-		return fmt.Errorf("save last good settings: %w", errors.Join(err, os.Remove(next.Name())))
 	}
 	s.unsaved = false
 	return nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/planted"
 	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 var (
@@ -136,15 +137,11 @@ func (m *metaStore) SetStable(key, value []byte) error {
 
 // WriteFile writes a small file so that a power cut leaves all of it or nothing.
 func WriteFile(name, content string) error {
-	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*")
+	temp, err := durable.Stage(name, []byte(content), 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString(content)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return Rename(f.Name(), name)
+	return Rename(temp, name)
 }
 
 // Rename gives a finished file its name, and makes the name durable. When that fails, the file is deleted.

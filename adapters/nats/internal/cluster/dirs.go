@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 // dirs is the folder of an embedded server. Its subfolders record how far the server has come on its way into
@@ -45,11 +47,7 @@ func (d dirs) setFounding(on bool) (err error) {
 	if err != nil {
 		return err
 	}
-	folder, err := os.Open(string(d))
-	if err != nil {
-		return err
-	}
-	return errors.Join(folder.Sync(), folder.Close())
+	return durable.SyncDir(string(d))
 }
 
 // dropUnfounded removes what an attempt to found the NATS cluster has left, also one of releases up to 0.3.0. Such a server

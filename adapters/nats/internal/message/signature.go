@@ -16,6 +16,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/grove-coordination/grove/sdk/durable"
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
@@ -138,7 +139,7 @@ func StoredSigner(dir string) (Signer, error) {
 	if errors.Is(err, os.ErrNotExist) {
 		key = make([]byte, keyBytes)
 		_, _ = rand.Read(key) // never fails
-		err = writeAtomically(file, key)
+		err = durable.WriteFile(file, key, 0o600)
 	}
 	if err == nil && len(key) != keyBytes {
 		err = fmt.Errorf("%s has %d bytes, and must have %d", file, len(key), keyBytes)
@@ -147,26 +148,4 @@ func StoredSigner(dir string) (Signer, error) {
 		return Signer{}, fmt.Errorf("store_dir: key of the seals: %w", err)
 	}
 	return newSigner(key), nil
-}
-
-// writeAtomically creates a file that only its owner can read. After a crash the file is complete or missing.
-func writeAtomically(file string, data []byte) error {
-	temp, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+"-*")
-	if err != nil {
-		return err
-	}
-	_, err = temp.Write(data)
-	err = errors.Join(err, temp.Sync(), temp.Close())
-	if err == nil {
-		err = os.Rename(temp.Name(), file)
-	}
-	if err != nil {
-		_ = os.Remove(temp.Name())
-		return err
-	}
-	folder, err := os.Open(filepath.Dir(file)) // syncing the folder makes the name durable
-	if err != nil {
-		return err
-	}
-	return errors.Join(folder.Sync(), folder.Close())
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 // A conversion fills a new folder beside that of the server, and then exchanges the two. So the server's files all have one
@@ -90,7 +92,7 @@ func finishConversion(root string) error {
 		if err := os.Rename(root+newSuffix, root); err != nil {
 			return err
 		}
-		if err := syncDir(filepath.Dir(root)); err != nil {
+		if err := durable.SyncDir(filepath.Dir(root)); err != nil {
 			return err
 		}
 	}
@@ -117,7 +119,7 @@ func (k Keys) copyAll(root, target string) error {
 		if err != nil || !entry.IsDir() {
 			return err
 		}
-		return syncDir(path)
+		return durable.SyncDir(path)
 	})
 }
 

@@ -8,13 +8,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/minio/highwayhash"
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 // The names of nats-server's files and folders.
@@ -148,20 +149,8 @@ func writeFile(name string, content []byte) error {
 		return err
 	}
 	_, err = f.Write(content)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return os.Rename(f.Name(), name)
-}
-
-// syncDir makes the names in a folder durable, where the system can.
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
+	if err := durable.Finish(f, err); err != nil {
 		return err
 	}
-	if err = f.Sync(); runtime.GOOS == "windows" {
-		err = nil
-	}
-	return errors.Join(err, f.Close())
+	return os.Rename(f.Name(), name)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 // These texts tell the log what a repair has done.
@@ -84,7 +85,7 @@ func cutStream(from block, at int) error {
 		}
 	}
 	if err == nil {
-		err = syncDir(from.dir) // the damage must outlast the later blocks
+		err = durable.SyncDir(from.dir) // the damage must outlast the later blocks
 	}
 	if err != nil {
 		return err

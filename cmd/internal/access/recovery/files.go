@@ -2,13 +2,13 @@ package recovery
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 // The files in the data folder.
@@ -36,17 +36,11 @@ type answer struct {
 // write replaces a file at once. Others can read it, because root may write for the server's user; the hash of a random
 // password tells them nothing.
 func write(dir, name string, content any) error {
-	temp, err := os.CreateTemp(dir, ".recover-*")
+	text, err := json.Marshal(content)
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(json.NewEncoder(temp).Encode(content), temp.Chmod(0o644), temp.Sync(), temp.Close()); err == nil {
-		err = os.Rename(temp.Name(), filepath.Join(dir, name))
-	}
-	if err != nil {
-		_ = os.Remove(temp.Name())
-	}
-	return err
+	return durable.WriteFile(filepath.Join(dir, name), text, 0o644)
 }
 
 // read decodes a file, and returns what the file system says about it.

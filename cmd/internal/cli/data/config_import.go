@@ -2,7 +2,6 @@ package data
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/setup/etcdcfg"
 	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
 	"github.com/grove-coordination/grove/cmd/internal/setup/zoocfg"
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 func configCommand(out *cli.Output) *cobra.Command {
@@ -119,10 +119,11 @@ func writeTranslation(out *cli.Output, translation *imported.Config, output stri
 	return createFiles(append([]imported.File{{Name: output, Text: text}}, translation.Files...))
 }
 
-// createFiles writes files that must not exist yet. If one fails, it removes those that it has written.
+// createFiles writes files that must not exist yet. Only the owner can read them, because they may contain passwords.
+// If one fails, it removes those that it has written.
 func createFiles(files []imported.File) error {
 	for i, file := range files {
-		if err := createFile(file.Name, file.Text); err != nil {
+		if err := durable.Create(file.Name, file.Text); err != nil {
 			for _, written := range files[:i] {
 				_ = os.Remove(written.Name)
 			}
@@ -146,17 +147,4 @@ func checkTranslation(translation *imported.Config) error {
 		}
 	}
 	return config.Check(values, func(key string) string { return translation.Source + ": " + from[key] })
-}
-
-// createFile writes a file that must not exist yet. Only its owner can read it, because it may contain passwords.
-func createFile(name string, text []byte) error {
-	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(text)
-	if err = cmp.Or(err, file.Sync(), file.Close()); err != nil {
-		_ = os.Remove(name) // a server would start with a part of it
-	}
-	return err
 }

@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/newfile"
+	"github.com/grove-coordination/grove/sdk/durable"
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
@@ -101,13 +101,13 @@ func Save(name string, values map[string]string, token string, authority []byte)
 	p := Profile{Name: name, File: filepath.Join(own, profileFile), Values: maps.Clone(values)}
 	if len(authority) > 0 {
 		p.Values["tls-ca"] = authorityFile
-		if err := replace(filepath.Join(own, authorityFile), authority); err != nil {
+		if err := durable.WriteFile(filepath.Join(own, authorityFile), authority, 0o600); err != nil {
 			return Profile{}, err
 		}
 	}
 	if token != "" {
 		p.Values["token"] = "@" + tokenFile
-		if err := replace(filepath.Join(own, tokenFile), []byte(token+"\n")); err != nil {
+		if err := durable.WriteFile(filepath.Join(own, tokenFile), []byte(token+"\n"), 0o600); err != nil {
 			return Profile{}, err
 		}
 	}
@@ -123,7 +123,7 @@ func SetDefault(name string) error {
 	if err != nil {
 		return err
 	}
-	return replace(filepath.Join(folder, currentFile), []byte(name+"\n"))
+	return durable.WriteFile(filepath.Join(folder, currentFile), []byte(name+"\n"), 0o600)
 }
 
 // Names returns the names of the saved profiles in order, and the name of the default profile or "".
@@ -144,7 +144,7 @@ func Names() (names []string, chosen string) {
 
 // ReplaceToken replaces the token of a saved profile.
 func (p Profile) ReplaceToken(token string) error {
-	return replace(filepath.Join(filepath.Dir(p.File), tokenFile), []byte(token+"\n"))
+	return durable.WriteFile(filepath.Join(filepath.Dir(p.File), tokenFile), []byte(token+"\n"), 0o600)
 }
 
 // RemoveToken removes the token from a saved profile.
@@ -165,21 +165,5 @@ func (p Profile) write() error {
 	if err != nil {
 		return err
 	}
-	return replace(p.File, append([]byte("# 'grove login' and 'grove logout' rewrite this file.\n"), text...))
-}
-
-// replace gives a file new content at once, and the mode 0600.
-func replace(file string, content []byte) error {
-	next, err := os.CreateTemp(filepath.Dir(file), ".next-*")
-	if err != nil {
-		return err
-	}
-	_, err = next.Write(content)
-	if err = errors.Join(err, next.Sync(), next.Close()); err == nil {
-		err = os.Rename(next.Name(), file)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(next.Name()))
-	}
-	return newfile.SyncDir(filepath.Dir(file))
+	return durable.WriteFile(p.File, append([]byte("# 'grove login' and 'grove logout' rewrite this file.\n"), text...), 0o600)
 }

@@ -10,5 +10,3 @@ import (
 func killChildrenToo(*exec.Cmd) {}
 
 func copyAccess(*os.File, os.FileInfo) error { return nil }
-
-func syncDir(string) error { return nil }

@@ -6,8 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"syscall"
-
-	"github.com/grove-coordination/grove/cmd/internal/system/newfile"
 )
 
 // killChildrenToo makes the end of a command's context end its children as well.
@@ -24,6 +22,3 @@ func copyAccess(f *os.File, from os.FileInfo) error {
 	}
 	return f.Chmod(from.Mode().Perm())
 }
-
-// syncDir makes the names in a folder durable.
-var syncDir = newfile.SyncDir

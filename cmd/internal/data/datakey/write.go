@@ -6,25 +6,17 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 // Create writes a new file that only its owner can read. It never overwrites one.
 func Create(name string, content []byte) error {
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	err := durable.Create(name, content)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s exists already", name)
 	}
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = syncDir(filepath.Dir(name))
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(name))
-	}
-	return nil
+	return err
 }
 
 // Update replaces the content of a key file by what change returns for it, and returns the new content. A crash leaves the
@@ -46,14 +38,11 @@ func Update(name string, change func(name string, content []byte) ([]byte, error
 		return nil, err
 	}
 	content, err := writeChanged(next, name, change)
-	if err = errors.Join(err, next.Close()); err == nil {
-		err = os.Rename(next.Name(), name)
+	if err := durable.Finish(next, err); err != nil {
+		return nil, err
 	}
-	if err != nil {
-		return nil, errors.Join(err, os.Remove(next.Name()))
-	}
-	if err := syncDir(filepath.Dir(name)); err != nil {
-		return nil, fmt.Errorf("%s has its new content, but a power cut may bring back the old one: %w", name, err)
+	if err := durable.Rename(next.Name(), name); err != nil {
+		return nil, err
 	}
 	return content, nil
 }
@@ -74,8 +63,6 @@ func writeChanged(next *os.File, name string, change func(string, []byte) ([]byt
 	if err := copyAccess(next, info); err != nil {
 		return nil, err
 	}
-	if _, err := next.Write(content); err != nil {
-		return nil, err
-	}
-	return content, next.Sync()
+	_, err = next.Write(content)
+	return content, err
 }

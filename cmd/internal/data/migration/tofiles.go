@@ -13,10 +13,10 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
-	"github.com/grove-coordination/grove/cmd/internal/system/newfile"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 // Given says what was written for a ZooKeeper server.
@@ -87,10 +87,10 @@ func (g *Given) save(folder string, state *core.Detached, next continuation) err
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(g.write(f, state, next), f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
+	if err := durable.Finish(f, g.write(f, state, next)); err != nil {
+		return err
 	}
-	return newfile.Rename(f.Name(), g.Snapshot)
+	return durable.RenameNew(f.Name(), g.Snapshot)
 }
 
 // write writes the state as a snapshot, and counts.

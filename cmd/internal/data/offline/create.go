@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/newfile"
 	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 // partial ends the name of a file that is not complete yet. A process that is killed leaves it behind.
@@ -39,18 +39,14 @@ func WriteNew(name string, write func(*os.File) error) (size int64, err error) {
 		return 0, err
 	}
 	err = write(f)
-	if err == nil {
-		err = f.Sync()
-	}
 	size, seekErr := f.Seek(0, io.SeekEnd)
-	err = errors.Join(err, seekErr, f.Close())
-	if err == nil {
-		err = absent(name) // another process may have been quicker
+	if err := durable.Finish(f, errors.Join(err, seekErr)); err != nil {
+		return 0, err
 	}
-	if err != nil {
+	if err := absent(name); err != nil { // another process may have been quicker
 		return 0, errors.Join(err, os.Remove(f.Name()))
 	}
-	return size, newfile.Rename(f.Name(), name)
+	return size, durable.RenameNew(f.Name(), name)
 }
 
 // removeAbandoned deletes what earlier attempts to write the same file have left behind.

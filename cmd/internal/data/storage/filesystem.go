@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/newfile"
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 // fileSystem reads local files.
@@ -82,7 +82,7 @@ func createFile(name string, head []byte) (Appender, error) {
 	a := &fileAppender{File: f}
 	err = a.Append(head, 0)
 	if err == nil {
-		err = newfile.SyncDir(filepath.Dir(name))
+		err = durable.SyncDir(filepath.Dir(name))
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(name))

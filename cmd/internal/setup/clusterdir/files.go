@@ -8,6 +8,8 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+
+	"github.com/grove-coordination/grove/sdk/durable"
 )
 
 // Only files without a secret are readable by others. The folders are not.
@@ -108,7 +110,7 @@ func (f *files) write() (written []string, err error) {
 		} else if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
 			return nil, err
 		}
-		if staged[i], err = stageFile(filepath.Dir(f.path(p.name)), p.data, p.mode); err != nil {
+		if staged[i], err = stageFile(f.path(p.name), p.data, p.mode); err != nil {
 			return nil, err
 		}
 	}
@@ -120,7 +122,7 @@ func (f *files) write() (written []string, err error) {
 			}
 			_ = os.Remove(filepath.Dir(target)) // succeeds only after the last file
 		} else if staged[i] != "" {
-			if err := os.Rename(staged[i], target); err != nil { // a server, or a crash, finds the old or the new content
+			if err := durable.Rename(staged[i], target); err != nil { // a server, or a crash, finds the old or the new content
 				return nil, err
 			}
 			written = append(written, p.name)
@@ -135,15 +137,14 @@ func (f *files) lacksExecuteBit(p file) bool {
 	return err == nil && p.mode&^info.Mode()&0o100 != 0
 }
 
-// stageFile writes a temporary file into a folder, and returns its name, also with an error.
-func stageFile(folder string, data []byte, mode fs.FileMode) (string, error) {
-	if err := os.MkdirAll(folder, folderMode); err != nil {
+// stageFile works like durable.Stage, and creates the folder of the file if it is missing.
+func stageFile(name string, data []byte, mode fs.FileMode) (string, error) {
+	if err := os.MkdirAll(filepath.Dir(name), folderMode); err != nil {
 		return "", err
 	}
-	temp, err := os.CreateTemp(folder, ".new-*") // has mode 0600
+	temp, err := durable.Stage(name, data, mode)
 	if err != nil {
-		return "", err
+		_ = os.Remove(filepath.Dir(name)) // succeeds only if it is empty
 	}
-	_, err = temp.Write(data)
-	return temp.Name(), errors.Join(err, temp.Chmod(mode), temp.Sync(), temp.Close())
+	return temp, err
 }
