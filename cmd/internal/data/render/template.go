@@ -17,6 +17,8 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
 // ErrNoRoot is the result for a tree without a root. Only a service may lack it, after its last instance has gone.
@@ -36,13 +38,13 @@ type Template struct {
 	warned map[string]string // the invalid instances of the last rendering
 }
 
-// Parse parses the text of a template. Errors contain the name. A byte-order mark names the encoding, and is no part of the
-// output. The output has the line ends of the template, and without a mark also its encoding.
+// Parse parses a template in an encoding of package textfile. Errors contain the name. The output is UTF-8 without a
+// byte-order mark, and has the line ends of the template.
 func Parse(name, text string) (*Template, error) {
-	text, _, _ = transform.String(unicode.BOMOverride(transform.Nop), text) // cannot fail
-	if strings.Contains(text, "{\x00") {
-		return nil, fmt.Errorf("the template %s is in UTF-32, or in UTF-16 without a byte-order mark; save it as UTF-8", name)
+	if _, err := textfile.Decode(name, []byte(text)); err != nil { // its result has other line ends
+		return nil, err
 	}
+	text, _, _ = transform.String(unicode.BOMOverride(transform.Nop), text) // cannot fail
 	parsed, err := template.New(name).Option("missingkey=error").Funcs(functions(nil)).Parse(text)
 	if err != nil {
 		return nil, err

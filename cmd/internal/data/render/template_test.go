@@ -125,7 +125,6 @@ func TestTemplatesAsWindowsSavesThem(t *testing.T) {
 	for saved, want := range map[string]string{
 		"\uFEFFä{{1}}\r\n": "ä1\r\n",
 		"\xff\xfe\xe4\x00{\x00{\x001\x00}\x00}\x00\r\x00\n\x00": "ä1\r\n",
-		"\xe4{{1}}\r\n": "\xe41\r\n",
 	} {
 		parsed, err := Parse("test", saved)
 		if err != nil {
@@ -135,8 +134,10 @@ func TestTemplatesAsWindowsSavesThem(t *testing.T) {
 			t.Errorf("%q: %q, %v", saved, got, err)
 		}
 	}
-	if _, err := Parse("test", "a\x00{\x00{\x00.\x00}\x00}\x00"); err == nil || !strings.Contains(err.Error(), "UTF-16") {
-		t.Errorf("the error is %v", err)
+	for _, saved := range []string{"a\x00{\x00{\x00.\x00}\x00}\x00", "{{\"M\xfcnchen\"}}"} {
+		if _, err := Parse("test", saved); err == nil || !strings.Contains(err.Error(), "save the file as UTF-8") {
+			t.Errorf("%q: the error is %v", saved, err)
+		}
 	}
 }
 
