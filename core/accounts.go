@@ -441,9 +441,6 @@ type FirstAdmin struct {
 	access.Password
 }
 
-// firstLevelTimeout limits the wait until a new cluster has the feature level of its founders.
-const firstLevelTimeout = 5 * time.Second
-
 // firstAdminAdder implements Config.FirstAdmin. It acts before a server opens a session, and before it checks a password of
 // that name. All members may do so at once, because Apply accepts only the first account.
 type firstAdminAdder struct {

@@ -207,7 +207,7 @@ func (e *KeyExporter) Users() []access.Request {
 
 // MarkRestored returns a backup whose log ends with entries that make the new cluster skip revisions and terms, which
 // clients may know from the time after the backup. The entries depend only on the backup, so all members get the same.
-// Earlier releases must be able to read the folder, so a backup of feature level 2 skips only terms, and one of level 1
+// The entries have the feature level of the backup, so a backup of level 2 skips only terms, and one of level 1
 // nothing. The numbers that differ between two restores come from the first leader; see fsm.FirstRecords. From level 5 on
 // only that leader skips revisions, so that repeated restores do not take them ahead of the clock.
 //

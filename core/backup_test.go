@@ -370,10 +370,8 @@ func TestRestoredLeaseIsRefusedAndKeepsItsNodesForItsTime(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				r := restoreLeases(t, backupWithLease(t, level), MarkRestored)
 				r.answers(sdk.CodeNoLease, renewSaved, attachSaved, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{attachSaved}})
-				if level.Has(feature.Keys) {
-					keys := &sdk.KeyTxn{Else: []sdk.KeyStep{{Kind: sdk.KeyPut, Span: sdk.KeySpan{Start: "k"}, Lease: savedLease}}}
-					r.answers(sdk.CodeNoLease, sdk.Op{Kind: sdk.OpKeys, Path: "/keys", Keys: keys})
-				}
+				keys := &sdk.KeyTxn{Else: []sdk.KeyStep{{Kind: sdk.KeyPut, Span: sdk.KeySpan{Start: "k"}, Lease: savedLease}}}
+				r.answers(sdk.CodeNoLease, sdk.Op{Kind: sdk.OpKeys, Path: "/keys", Keys: keys})
 				r.answers(sdk.CodeNodeExists, grantSaved)
 				r.answers(sdk.OK, onLease(sdk.OpRenewLease, r.grantLease(time.Minute)))
 

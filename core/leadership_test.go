@@ -364,7 +364,7 @@ var otherMethods = map[string]string{
 	"they pass Node.refusal without a wait, and the tests below call them": "Open Follow",
 	"it returns no data, and waits for the leader":                         "Sync",
 	"only a session uses them, and a read-only session accepts old logins": "SASLSecrets",
-	"they use no replicated state": "Admit AwaitOutage CheckFrontendIdentity CheckLogin ClientBudget Clients Close Link PrepareStop " +
+	"they use no replicated state": "Admit AwaitOutage CheckLogin ClientBudget Clients Close Link PrepareStop " +
 		"Revocations Revoke",
 	"status, doctor and metrics must describe a member that cannot serve": "ACL AccountCounts Activity ContinuousBackups Counts Denials " +
 		"DenialsFor FeatureLevels GateStats HashedUsers Identities Integrity IsAdministrator Level Measure MemberStates MemoryUse " +

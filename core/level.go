@@ -4,26 +4,29 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/poll"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // FeatureLevel is the newest level that this release supports. Each release that adds a kind of record, or changes the
-// format of snapshots, has a new level: releases 0.1.0 to 0.7.0 have the levels 1 to 7, and this release has 8.
+// format of snapshots, has a new level.
 //
 // A cluster writes only what belongs to its own level, so that every member can read it, and so that the operator can go
 // back to the release before. The level of a new cluster is the lowest level of its members. Later the operator raises it,
-// when every member runs the new release. It never goes down.
+// when every member runs the new release. It never goes down. A cluster below the level of the release before raises its
+// level to that floor by itself.
 const FeatureLevel = feature.Newest
 
-// LinksLevel is the feature level from which on every member serves Node.Link.
-const LinksLevel = int(feature.MemberLinks)
+// FloorLevel is the lowest feature level at which a member serves. Node.Level can be lower only while the member starts.
+const FloorLevel = feature.Floor
 
 // NATSGenerationsLevel is the feature level from which on every member can follow when a majority replaces the NATS cluster.
 const NATSGenerationsLevel = int(feature.NATSGenerations)
@@ -37,6 +40,8 @@ type levelRaiser struct {
 	running    context.Context // ends when the server stops
 	elected    signal          // this node has a new leader, which may be itself
 	timedOut   atomic.Bool     // a client has waited in vain for the founding level
+	waits      atomic.Bool     // this node has a leader, and serves when it has the floor; changes under the lock of the state
+	logger     *slog.Logger
 }
 
 // raiseTimeout limits the wait until this server has applied a new level.
@@ -45,7 +50,7 @@ const raiseTimeout = 10 * time.Second
 // raise puts the new level into the log when every member supports it, and waits until this server has applied it.
 func (r *levelRaiser) raise(ctx context.Context, level feature.Level) error {
 	if level <= r.store.Level() {
-		return nil // members of the first release could not even read the record
+		return nil
 	}
 	for id, supported := range r.log.Levels(ctx) {
 		switch {
@@ -65,33 +70,74 @@ func (r *levelRaiser) raise(ctx context.Context, level feature.Level) error {
 	return nil
 }
 
-// leaderFirst is how long a follower leaves it to the leader to raise the level of a new cluster.
+// leaderFirst is how long a follower leaves it to the leader to raise the level of a new cluster, and how long a member
+// waits before it proposes a level again.
 const leaderFirst = 2 * time.Second
 
-// raiseNewCluster gives a new cluster the level that all its founders support. It runs until ctx ends.
+// run raises the cluster to the floor, and a new cluster to the level that all its founders support, until ctx ends.
 //
-// A proposal is lost only with the leader, so it is repeated after each election until the cluster has the level. Followers
-// propose it too, because the leader may have an earlier release, or may have come too late to be a founder.
-func (r *levelRaiser) raiseNewCluster(ctx context.Context) {
+// A leader of this release raises the floor in its first entry; see fsm.FirstRecords. Followers propose the levels too,
+// because the leader may run the release before, or may have come too late to be a founder. A proposal is lost only with
+// the leader, so it is repeated after each election until the cluster has the level.
+func (r *levelRaiser) run(ctx context.Context) {
 	var later <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-r.elected:
-			if r.leadership.OwnTerm() == 0 {
+			if r.leadership.OwnTerm() == 0 && !r.waits.Load() {
 				later = time.After(leaderFirst)
 				continue
 			}
 		case <-later:
 		}
 		later = nil
-		level := r.log.FoundingLevel()
-		if feature.Level(level) > r.store.Level() && r.proposer.try(txn.Txn{Kind: txn.Raise, Level: level}) != nil {
+		if r.proposeDue(ctx) != nil {
 			later = time.After(leaderFirst)
 		}
 	}
 }
+
+// proposeDue proposes the level that the cluster must have, unless it has that level.
+func (r *levelRaiser) proposeDue(ctx context.Context) error {
+	founding := r.log.FoundingLevel()
+	level := max(founding, feature.Floor)
+	if feature.Level(level) <= r.store.Level() {
+		return nil
+	}
+	if founding < feature.Floor {
+		if err := r.log.CheckFloor(ctx); err != nil { // the record would halt the members that cannot read it
+			if ctx.Err() == nil {
+				r.logger.Warn("this member serves no clients, because it cannot raise the feature level yet", "level", level, "error", err)
+			}
+			return err
+		}
+	}
+	return r.proposer.try(txn.Txn{Kind: txn.Raise, Level: level})
+}
+
+var errBelowFloor = fmt.Errorf("it waits until the cluster has feature level %d", feature.Floor)
+
+// checkStart returns an error if the member would have to raise the level beside a member that is too old for that. Once
+// the log has the raise, an old member must not keep the others from starting: the peer port refuses that member.
+func (r *levelRaiser) checkStart(ctx context.Context) error {
+	if r.store.Level() >= feature.Floor || r.log.FoundingLevel() >= feature.Floor {
+		return nil
+	}
+	for stored := range r.log.StoredEntries() {
+		if raisedLevel(stored) >= feature.Floor {
+			return nil
+		}
+	}
+	if err := r.log.CheckFloor(ctx); errors.Is(err, peer.ErrOldRelease) && r.store.Level() < feature.Floor {
+		return err
+	}
+	return nil
+}
+
+// firstLevelTimeout limits the wait until a new cluster has the feature level of its founders.
+const firstLevelTimeout = 5 * time.Second
 
 // awaitFounding waits until the cluster has the level with which it was founded. A new cluster serves before it has applied
 // that level, and its first clients must not be told that an operation needs an upgrade. After one timeout no client waits

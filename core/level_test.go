@@ -3,7 +3,6 @@ package core
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -15,11 +14,11 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
-	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
@@ -54,19 +53,15 @@ func TestNewClusterHasTheNewestLevel(t *testing.T) {
 	})
 }
 
-// A cluster of the first release stays at level 1, and writes snapshots that the first release reads, until the operator
-// raises the level. Only a user who may change the members can do that.
+// A cluster of the release before stays at its level until the operator raises it. Only a user who may change the members
+// can do that.
 func TestOperatorRaisesTheLevel(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		super := sdk.Identity{Scheme: "digest", ID: "super:x"}
 		n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{super}})
 		awaitLevel(t, n)
-		n.sessions.lock.Lock()
-		n.sessions.state.Level = 1 // as after an upgrade
-		n.sessions.lock.Unlock()
-		if got := binary.BigEndian.Uint32(capture(t, n)[len("GROVESNP"):]); got != 2 {
-			t.Errorf("a cluster of level 1 writes snapshots of version %d, want 2", got)
-		}
+		n.store.Update(func(m *fsm.Machine) { m.Level = feature.Floor }) // as after an upgrade
+		floor, newest := fmt.Sprint("level=", feature.Floor), fmt.Sprint("level=", FeatureLevel)
 		raise := func(text string, who ...sdk.Identity) sdk.Code {
 			op := sdk.Op{Kind: sdk.OpReconfig, Members: &sdk.Reshape{Members: text, Version: -1}}
 			return openClient(t, n, sdk.Login{Identities: who}).ask(op).Code
@@ -77,13 +72,12 @@ func TestOperatorRaisesTheLevel(t *testing.T) {
 			want  sdk.Code
 			level feature.Level
 		}{
-			{"level=2", nil, sdk.CodeNoAuth, 1},
-			{"level=1", []sdk.Identity{super}, sdk.OK, 1},
-			{fmt.Sprint("level=", FeatureLevel+1), []sdk.Identity{super}, sdk.CodeBadArguments, 1},
-			{"level=x", []sdk.Identity{super}, sdk.CodeBadArguments, 1},
-			{"level=2", []sdk.Identity{super}, sdk.OK, 2},
-			{"level=1", []sdk.Identity{super}, sdk.OK, 2},
-			{"level=3", []sdk.Identity{super}, sdk.OK, 3},
+			{newest, nil, sdk.CodeNoAuth, feature.Floor},
+			{floor, []sdk.Identity{super}, sdk.OK, feature.Floor},
+			{fmt.Sprint("level=", FeatureLevel+1), []sdk.Identity{super}, sdk.CodeBadArguments, feature.Floor},
+			{"level=x", []sdk.Identity{super}, sdk.CodeBadArguments, feature.Floor},
+			{newest, []sdk.Identity{super}, sdk.OK, FeatureLevel},
+			{floor, []sdk.Identity{super}, sdk.OK, FeatureLevel},
 		} {
 			code := raise(c.text, c.who...)
 			n.sessions.lock.RLock()
@@ -92,32 +86,6 @@ func TestOperatorRaisesTheLevel(t *testing.T) {
 			if code != c.want || level != c.level {
 				t.Errorf("%s: %v and level %d, want %v and %d", c.text, code, level, c.want, c.level)
 			}
-		}
-	})
-}
-
-// At level 1 an ephemeral node with a time to live is refused as the first release refuses it.
-func TestEphemeralLeasesNeedLevelTwo(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1"})
-		awaitLevel(t, n)
-		c := openClient(t, n, sdk.Login{})
-		op := sdk.Op{Kind: sdk.OpCreateTTL, Path: "/a", Mode: sdk.ModeEphemeralTTL, TTL: 1000, ACL: sdk.OpenACL()}
-		multi := sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpCreate, Path: "/b", ACL: sdk.OpenACL()}, op}}
-		n.sessions.lock.Lock()
-		n.sessions.state.Level = 1
-		n.sessions.lock.Unlock()
-		if code := c.ask(op).Code; code != sdk.CodeBadArguments {
-			t.Errorf("at level 1: %v", code)
-		}
-		if got := c.ask(multi).Result.Multi; len(got) != 2 || got[1].Code != sdk.CodeBadArguments {
-			t.Errorf("in a multi at level 1: %v", got)
-		}
-		n.sessions.lock.Lock()
-		n.sessions.state.Level = 2
-		n.sessions.lock.Unlock()
-		if got := c.ask(multi).Result.Multi; len(got) != 2 || got[1].Code != sdk.OK || got[1].Stat.EphemeralOwner != c.Info().ID {
-			t.Errorf("in a multi at level 2: %v", got)
 		}
 	})
 }
@@ -186,13 +154,13 @@ func TestNewClusterGetsItsLevelWhileAMemberStalls(t *testing.T) {
 	}
 }
 
-// openBeforeLevel returns a node that serves at level 1, and raises the level a second later.
+// openBeforeLevel returns a node that serves at the floor, and raises the level a second later.
 func openBeforeLevel(t *testing.T) *Node {
 	t.Helper()
 	n := openNode(t, Config{ID: "n1"})
 	awaitLevel(t, n)
 	synctest.Wait()
-	n.store.Update(func(m *fsm.Machine) { m.Level = 1 })
+	n.store.Update(func(m *fsm.Machine) { m.Level = feature.Floor })
 	time.AfterFunc(time.Second, n.levels.elected.send)
 	return n
 }
@@ -202,11 +170,11 @@ func openBeforeLevel(t *testing.T) *Node {
 func TestFirstSessionWaitsForTheFoundingLevel(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := openBeforeLevel(t)
-		c := openClient(t, n, sdk.Login{})
-		c.must(create("/keys", ""))
-		c.must(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/keys"})
+		if openClient(t, n, sdk.Login{}); n.Level() != FeatureLevel {
+			t.Errorf("the session has opened at level %d", n.Level())
+		}
 
-		n.store.Update(func(m *fsm.Machine) { m.Level = 1 }) // and this time no member raises it
+		n.store.Update(func(m *fsm.Machine) { m.Level = feature.Floor }) // and this time no member raises it
 		for _, longest := range []time.Duration{firstLevelTimeout + time.Second, time.Second} {
 			began := time.Now()
 			if openClient(t, n, sdk.Login{}); time.Since(began) > longest {
@@ -221,6 +189,9 @@ func TestFirstAccountWaitsForTheFoundingLevel(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := openBeforeLevel(t)
 		mustAccess(t, n, access.Request{Do: access.AddAccount, Name: "ada", Password: hashed(t, "ada", "her password")})
+		if n.Level() != FeatureLevel {
+			t.Errorf("the account was added at level %d", n.Level())
+		}
 	})
 }
 
@@ -244,7 +215,7 @@ func (l *foundersLog) Propose([]byte) error {
 
 // A founder proposes the level after each election until the cluster has it, also as a follower. Other members never do.
 func TestFounderRepeatsALostLevel(t *testing.T) {
-	for founding, want := range map[uint64][]int64{0: {0, 0, 0, 0, 0}, 1: {0, 0, 0, 0, 0}, 2: {1, 2, 2, 3, 3}} {
+	for founding, want := range map[uint64][]int64{0: {0, 0, 0, 0, 0}, feature.Floor: {0, 0, 0, 0, 0}, FeatureLevel: {1, 2, 2, 3, 3}} {
 		synctest.Test(t, func(t *testing.T) {
 			log := &foundersLog{level: founding}
 			r := &levelRaiser{
@@ -252,7 +223,8 @@ func TestFounderRepeatsALostLevel(t *testing.T) {
 			}
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
-			go r.raiseNewCluster(ctx)
+			r.store.Update(func(m *fsm.Machine) { m.Level = feature.Floor })
+			go r.run(ctx)
 			var got []int64
 			after := func(d time.Duration) {
 				time.Sleep(d)
@@ -272,7 +244,7 @@ func TestFounderRepeatsALostLevel(t *testing.T) {
 			after(0)
 			log.busy.Store(false)
 			after(time.Minute)
-			r.store.Update(func(m *fsm.Machine) { m.Level = 2 })
+			r.store.Update(func(m *fsm.Machine) { m.Level = FeatureLevel })
 			elect(5)
 			after(time.Minute)
 			if !slices.Equal(got, want) {
@@ -282,90 +254,173 @@ func TestFounderRepeatsALostLevel(t *testing.T) {
 	}
 }
 
-// A member of release 0.3.0 cannot decode the writes of ClickHouse Keeper, but the reads need no log.
-func TestKeepersWritesNeedLevel4(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1"})
-		awaitLevel(t, n)
-		n.sessions.lock.Lock()
-		n.sessions.state.Level = 3
-		n.sessions.lock.Unlock()
-		c := openClient(t, n, sdk.Login{})
-		c.must(create("/a", ""))
-		for _, kind := range requestKinds() {
-			if op := sampleRequest(t, kind); kind.Info().Keeper && kind.Writes() {
-				c.gets(sdk.CodeUnimplemented, op)
-				c.gets(sdk.CodeUnimplemented, multiOf(sdk.Op{Kind: sdk.OpCheckAbsent, Path: "/b"}, op))
-			} else if kind.Info().Keeper {
-				c.must(op)
+// oldMember is a member of a release that supports a feature level: a log with a machine that serves nobody, and that
+// begins its term with no entry. Its peer port still names the level of this release in a greeting.
+type oldMember struct {
+	*replica.Log
+	state *store.Store
+}
+
+type oldMachine struct {
+	replica.Machine
+	state *store.Store
+}
+
+func (o oldMachine) Apply(entries []replica.Entry) error {
+	records, err := new(fsm.Decoder).Decode(entries)
+	o.state.Update(func(m *fsm.Machine) {
+		for i := 0; i < len(entries) && err == nil; i++ {
+			count := len(entries[i].Records)
+			err, records = m.Apply(&entries[i], records[:count]), records[count:]
+		}
+	})
+	return err
+}
+
+func (oldMachine) Members([]cluster.Member) {}
+func (oldMachine) Lead(uint64)              {}
+func (oldMachine) Follow(string, uint64)    {}
+func (oldMachine) Lost(error)               {}
+func (oldMachine) Report(string, []byte)    {}
+
+// oldCluster has three members that run an earlier release until the test upgrades them.
+type oldCluster struct {
+	*testCluster
+	old [3]oldMember
+}
+
+// openOldCluster returns a cluster at a feature level below the floor, whose members have stopped.
+func openOldCluster(t *testing.T, level feature.Level) *oldCluster {
+	listeners, list := members(t, "n1", "n2", "n3")
+	c := &oldCluster{testCluster: &testCluster{t: t, list: list, nodes: make([]*Node, 3)}}
+	for i := range list {
+		c.dirs = append(c.dirs, t.TempDir())
+		c.startOld(i, 0, listeners[i]) // founders without a level note no founding level
+	}
+	raise := txn.Append(nil, &txn.Txn{Kind: txn.Raise, Level: uint64(level)})
+	await(t, "the members have the level", func() bool {
+		_ = c.old[0].Propose(raise)
+		return !slices.ContainsFunc(c.old[:], func(o oldMember) bool { return o.state.Level() != level || !o.IsRecent() })
+	})
+	for i := range list {
+		_ = c.old[i].Close()
+	}
+	return c
+}
+
+// startOld starts a member with a release that supports a feature level.
+func (c *oldCluster) startOld(i int, supports uint64, listener net.Listener) {
+	if listener == nil {
+		listener = listenAt(c.t, c.list[i].Addr)
+	}
+	state := store.New(feed.Default())
+	log, err := replica.Open(replica.Config{
+		ID: c.list[i].ID, Dir: c.dirs[i], Members: c.list, Listener: listener, Level: supports, SegmentSize: 1 << 20, Stamp: state.ClockRecord,
+	}, oldMachine{state: state})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(func() { _ = log.Close() })
+	c.old[i] = oldMember{log, state}
+}
+
+func (c *oldCluster) config(i int) Config {
+	return Config{ID: c.list[i].ID, Dir: c.dirs[i], Members: c.list, PeerListener: listenAt(c.t, c.list[i].Addr), SegmentSize: 1 << 20}
+}
+
+// awaitOldLeader waits until the first two members, which run an earlier release, have a leader.
+func (c *oldCluster) awaitOldLeader() {
+	await(c.t, "the old members have a leader", func() bool { return c.old[0].IsRecent() && c.old[1].IsRecent() })
+}
+
+// All members stop at an old level, and two of them start with this release. They serve without the third member. When
+// that member returns with its old release, the others can still restart.
+func TestUpgradedMajorityRaisesTheFloor(t *testing.T) {
+	for level := feature.Level(feature.First); level < feature.Floor; level++ {
+		simulate(t, func(t *testing.T) {
+			c := openOldCluster(t, level)
+			c.nodes[0], c.nodes[1] = openQuiet(t, c.config(0)), openQuiet(t, c.config(1))
+			for _, n := range c.nodes[:2] {
+				if err := n.mayAnswer(within(t), needAccounts); err == nil && n.Level() != feature.Floor {
+					t.Errorf("%s answers at level %d", n.cfg.ID, n.Level())
+				}
+				if awaitServing(t, n); n.Level() != feature.Floor {
+					t.Errorf("%s serves at level %d after level %d", n.cfg.ID, n.Level(), level)
+				}
 			}
+			c.agree()
+			c.startOld(2, feature.Floor-1, nil)
+			c.stop(1)
+			c.restart(1)
+		})
+	}
+}
+
+// The members run the release before, and the operator has never confirmed an upgrade. The first upgraded member has the
+// old leader raise the level.
+func TestFollowerRaisesTheFloorBeforeItServes(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openOldCluster(t, 5)
+		c.startOld(0, feature.Floor, nil)
+		c.startOld(1, feature.Floor, nil)
+		c.awaitOldLeader()
+		n := openNode(t, c.config(2))
+		if n.Level() != feature.Floor {
+			t.Errorf("the member serves at level %d", n.Level())
+		}
+		openClient(t, n, sdk.Login{}).must(create("/a", ""))
+	})
+}
+
+// A member is upgraded beside a member that is too old. It does not start, and the others keep their level.
+func TestMemberDoesNotStartBesideAnOldMember(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openOldCluster(t, 5)
+		c.startOld(0, feature.Floor, nil)
+		c.startOld(1, feature.Floor-1, nil)
+		c.awaitOldLeader()
+		n, err := Open(c.config(2))
+		if err == nil {
+			_ = n.Close()
+		}
+		if !strings.Contains(fmt.Sprint(err), "n2: its release is too old") || !strings.Contains(err.Error(), feature.FloorRelease+" first") {
+			t.Errorf("the start gives %v", err)
+		}
+		if time.Sleep(time.Minute); c.old[0].state.Level() != 5 {
+			t.Errorf("the cluster has level %d", c.old[0].state.Level())
 		}
 	})
 }
 
-func TestLevel4RefusesADeleteWhoseHistoryDoesNotFit(t *testing.T) {
+// The old member starts after the upgraded member. That member then raises nothing and answers nobody, until the old
+// member is upgraded too.
+func TestMemberAnswersNobodyBelowTheFloor(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1", Memory: roomFor(1 << 20)})
-		c, super := openKeys(t, n), openClient(t, n, asSuper)
-		c.must(sdk.Op{Kind: sdk.OpGrantLease, Lease: 7, TTL: 60_000})
-		puts, each := putMany("/jobs/", 520), sdk.Op{Kind: sdk.OpMulti}
-		for i := range puts {
-			puts[i].Lease = 7
-			each.Ops = append(each.Ops, remove(fmt.Sprintf("/etcd/jobs/%05d", i)))
+		c := openOldCluster(t, 5)
+		cfg := c.config(2)
+		cfg.ReadOnly = true
+		n := openQuiet(t, cfg)
+		time.Sleep(2 * readOnlyWait)
+		if _, err := n.Open(within(t), sdk.Login{ReadOnly: true}); !errors.Is(err, sdk.ErrNotServing) {
+			t.Errorf("a read-only session: %v", err)
 		}
-		c.must(onKeys(append(puts, putMany("/other/", 520)...)...))
-		super.keepHistory("/etcd/jobs", 3000)
-		n.store.Update(func(m *fsm.Machine) { m.Level = 4 })
-		for _, op := range []sdk.Op{
-			onKeys(deleteKeys(everyKey)), {Kind: sdk.OpDeleteTree, Path: "/etcd/jobs"}, {Kind: sdk.OpRevokeLease, Lease: 7}, each,
-		} {
-			if r := c.ask(op).Result.Refusal; r == nil || !strings.Contains(r.Reason, "grove member upgrade") {
-				t.Fatalf("%v gets the refusal %v", op.Kind, r)
-			}
+		network, _ := networks.Load(t)
+		host, _, _ := net.SplitHostPort(c.list[2].Addr)
+		network.(*simnet.Network).Pause(host)
+		c.startOld(0, feature.Floor, nil)
+		c.startOld(1, feature.Floor-1, nil)
+		c.awaitOldLeader()
+		network.(*simnet.Network).Resume(host)
+		await(t, "the member waits for the level", n.levels.waits.Load)
+		time.Sleep(time.Minute)
+		wantRefusals(t, n, needAccounts, sdk.ErrNotServing)
+		if n.Level() != 5 {
+			t.Errorf("the cluster has level %d", n.Level())
 		}
-		c.must(onKeys(deleteKeys(sdk.KeyPrefix("/other/"))))
-		c.must(onKeys(deleteKeys(sdk.KeyPrefix("/jobs/000"))))
-		n.store.Update(func(m *fsm.Machine) { m.Level = FeatureLevel })
-		c.must(onKeys(deleteKeys(everyKey)))
-	})
-}
-
-// Nobody can refuse the end of a session or lease, so the server refuses the write that would make that end too large.
-func TestLevel4RefusesNodesWhoseEndDoesNotFit(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1", Memory: roomFor(1 << 20)})
-		c, super := openKeys(t, n), openClient(t, n, asSuper)
-		owned := func(path string) sdk.Op {
-			return sdk.Op{Kind: sdk.OpCreate, Path: path, Mode: sdk.ModeEphemeralSequential, ACL: sdk.OpenACL()}
+		_ = c.old[1].Close()
+		c.startOld(1, feature.Floor, nil)
+		if awaitServing(t, n); n.Level() != feature.Floor {
+			t.Errorf("the member serves at level %d", n.Level())
 		}
-		leased := func(puts ...sdk.KeyStep) sdk.Op {
-			for i := range puts {
-				puts[i].Lease = 7
-			}
-			return onKeys(puts...)
-		}
-		refused := func(by *client, op sdk.Op) {
-			t.Helper()
-			if r := by.ask(op).Result.Refusal; r == nil || !strings.Contains(r.Reason, "grove member upgrade") {
-				t.Errorf("%v %s gets the refusal %v", op.Kind, op.Path, r)
-			}
-		}
-		n.store.Update(func(m *fsm.Machine) { m.Level = 4 })
-		super.keepHistory("/etcd/kept", 100)
-		c.must(sdk.Op{Kind: sdk.OpGrantLease, Lease: 7, TTL: 60_000})
-		refused(c, leased(putMany("/kept/", 1020)...))
-		c.must(leased(putMany("/jobs/", 510)...))
-		c.must(leased(putKey("/kept/fits", "v")))
-		c.multi(510, func(int) sdk.Op { return owned("/etcd/jobs/e") })
-
-		refused(c, owned("/etcd/kept/e"))
-		refused(c, leased(putKey("/kept/new", "v")))
-		refused(c, sdk.Op{Kind: sdk.OpPut, Path: "/etcd/kept/new", Lease: 7})
-		refused(super, create(history.PolicyPath("/etcd/jobs"), `{"keep":5}`))
-		c.must(leased(putKey("/kept/fits", "again")))
-		super.must(owned("/etcd/kept/lock"))
-		super.must(create(history.PolicyPath("/config"), `{"keep":5}`))
-		n.store.Update(func(m *fsm.Machine) { m.Level = FeatureLevel })
-		c.must(owned("/etcd/kept/e"))
 	})
 }

@@ -287,11 +287,6 @@ func (n *Node) HashedUsers() []string {
 	return slices.Sorted(maps.Keys(isAccount))
 }
 
-// CheckFrontendIdentity returns nil.
-//
-// Deprecated: A frontend may always use its identity, because no member can run release 0.2.0.
-func (n *Node) CheckFrontendIdentity(context.Context, sdk.Identity) error { return nil }
-
 const (
 	tokenReportEvery = 5 * time.Second
 	tokenReportAfter = 50 // changes of the accounts, after which a report does not wait for its time

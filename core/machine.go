@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/core/internal/lease"
@@ -64,6 +65,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 		n.changes.AfterBatch(m.Feed)
 		n.backpressure.AfterBatch(m.Feed)
 		n.feeds.wake()
+		n.resumeAtFloor(&m.State)
 	})
 	n.scheduler.AfterBatch()
 	return err
@@ -141,6 +143,7 @@ func (n machine) stateReplaced(why error) {
 	n.keys.waits.AfterBatch(state.Tree)
 	n.changes.Adopt(state.Feed)
 	n.feeds.wake()
+	n.resumeAtFloor(state)
 }
 
 var errTakenOver = fmt.Errorf("%w: the migration is finished, and the cluster serves clients", sdk.ErrSessionClosed)
@@ -243,23 +246,44 @@ func (n machine) Follow(leader string, term uint64) {
 	n.chores.expirer.tracker.Reset()
 	if leader != "" {
 		n.proposer.sender.LeaderFound()
-		n.store.Update(func(m *fsm.Machine) { n.resumeServing(&m.State) })
+		message := "serving clients as a follower"
+		n.store.Update(func(m *fsm.Machine) {
+			if m.Level >= feature.Floor {
+				n.resumeServing(&m.State)
+				return
+			}
+			message = "raising the feature level before serving clients as a follower"
+			n.leadership.refuse(errBelowFloor)
+			n.levels.waits.Store(true)
+		})
 		n.leaderElected(term)
-		n.logger.Info("serving clients as a follower", "leader", leader, "term", term)
+		n.logger.Info(message, "leader", leader, "term", term)
 		return
+	}
+	if n.levels.waits.Load() {
+		n.store.Update(func(*fsm.Machine) { n.levels.waits.Store(false) })
 	}
 	n.leadership.loseLeader()
 	n.proposer.sender.LeaderLost()
 }
 
+// resumeAtFloor lets a follower serve that has waited only for the feature level. The caller holds the state.
+func (n machine) resumeAtFloor(state *fsm.State) {
+	if n.levels.waits.Load() && state.Level >= feature.Floor {
+		n.resumeServing(state)
+		n.levels.waits.Store(false) // last, so that Follow sees either a member that waits or a member that serves
+		n.logger.Info("serving clients as a follower", "level", int(state.Level))
+	}
+}
+
 // resumeServing serves from now on. It disconnects the read-only clients, which return with full sessions. The caller holds
 // the state.
 func (n machine) resumeServing(state *fsm.State) {
-	n.leadership.become(nil)
-	n.feeds.wake()
-	if state.Zxid > 0 { // a new cluster has no clients that could reconnect
+	if !n.isStarting() || state.Sessions.Len()+state.Tree.Leases() > 0 { // a new cluster has no clients that could reconnect
 		n.chores.expirer.grace.NoteDisruption()
 	}
+	n.leadership.become(nil)
+	n.feeds.wake()
 	if !state.Migration.Follows() {
 		n.connections.endReaders(errServesAgain)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"log/slog"
 	"net"
 	"os"
@@ -63,6 +64,8 @@ type log interface {
 	Traffic(id string) *peer.Traffic
 	Levels(ctx context.Context) map[string]uint64
 	FoundingLevel() uint64
+	CheckFloor(ctx context.Context) error
+	StoredEntries() iter.Seq[disk.Stored]
 	MemberWarnings() []string
 	PrepareStop(ctx context.Context) (left bool)
 	Survey(ctx context.Context, within time.Duration) []membership.State
@@ -179,6 +182,9 @@ func Open(cfg Config) (*Node, error) {
 		n.leadership.outage.Set(sdk.OutageRetired) // before a frontend asks
 	}
 	n.start(ctx)
+	if err := n.levels.checkStart(ctx); err != nil {
+		return nil, errors.Join(fmt.Errorf("open node %s: %w", cfg.ID, err), n.Close())
+	}
 	return n, nil
 }
 
@@ -197,7 +203,7 @@ func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) e
 // start begins the goroutines of the parts, which run until ctx ends.
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
-		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run, n.logins.exchange.Run,
+		n.opener.leases.Run, n.chores.run, n.levels.run, n.migration.Run, n.reconfig.GiveVotes, n.room.run, n.logins.exchange.Run,
 		n.gate.Run, n.backpressure.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch, n.outages.run, n.proposer.sender.Run,
 		n.follows.Run,
 		n.denials.Run,

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
@@ -55,8 +56,10 @@ type opener struct {
 // Open implements sdk.Host. During an election it waits for the next leader.
 func (n *Node) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
 	// The client may accept the last data of a member that has no leader, but not the gaps of a member that is catching up.
-	if err := n.refusal(needData); err != nil && (!login.ReadOnly || !n.cfg.ReadOnly || n.isRetired() || n.hearsOtherLeader()) {
-		return nil, err
+	if err := n.refusal(needData); err != nil {
+		if !login.ReadOnly || !n.cfg.ReadOnly || n.isRetired() || n.hearsOtherLeader() || n.store.Level() < feature.Floor {
+			return nil, err
+		}
 	}
 	return n.opener.open(ctx, login)
 }

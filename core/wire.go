@@ -65,6 +65,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.shortage = shortage{memory: n.memory, minFree: cfg.MinFree}
 	n.levels = &levelRaiser{
 		log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, running: ctx, elected: make(signal, 1),
+		logger: n.logger,
 	}
 	n.wireAccounts(ctx)
 	n.wireOperators(ctx)

@@ -115,13 +115,6 @@ type Config struct {
 	// and the snapshots are written by the libraries and do not use it.
 	Disk disk.FileSystem
 
-	// Programs for earlier releases set these. All may be nil.
-	Answer                   func(ctx context.Context, question string) (answer string) // answers Log.Ask
-	Clients, Denials, Vitals func() []byte                                              // answer the questions of these names, unless Calls has them
-	Frontends, Revisions     func(request []byte) []byte                                // likewise
-	OtherShortage            func() bool                                                // see Log.LowSpace
-	Mark                     func() []byte                                              // is never called
-
 	metaStore  types.MetaStore                                      // for tests: replaces the file with the term and the vote
 	wrapAppend func(to raft.ServerID, send peer.Append) peer.Append // for tests, see peer.Transport
 }
@@ -179,9 +172,6 @@ func (c *Config) applyDefaultsAndValidate() error {
 	}
 	if c.OnSnapshot == nil {
 		c.OnSnapshot = func(time.Duration) {}
-	}
-	if c.Answer == nil {
-		c.Answer = func(context.Context, string) string { return "" }
 	}
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	if c.Now == nil {

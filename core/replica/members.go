@@ -52,6 +52,9 @@ func (l *Log) MemberWarnings() []string { return l.members.Warnings() }
 // Levels asks every member for its Config.Level; see membership.Node.Levels.
 func (l *Log) Levels(ctx context.Context) map[string]uint64 { return l.members.Levels(ctx) }
 
+// CheckFloor is nil if the cluster may get feature.Floor; see membership.Node.CheckFloor.
+func (l *Log) CheckFloor(ctx context.Context) error { return l.members.CheckFloor(ctx) }
+
 // FoundingLevel returns the feature level with which the cluster is to begin; see membership.Node.FoundingLevel.
 func (l *Log) FoundingLevel() uint64 { return l.members.FoundingLevel() }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/probe"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -479,7 +480,7 @@ func TestMemberWithoutDataBetweenTwoInstallations(t *testing.T) {
 func TestFoundingSurvivesCrashes(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(12) {
-		inBubble(t, 2+int(seed%3), func(c *Config) { c.Level = 7 }, func(t *testing.T, c *testNodes) {
+		inBubble(t, 2+int(seed%3), func(c *Config) { c.Level = feature.Floor }, func(t *testing.T, c *testNodes) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			c.uninstall()
 			for range 30 { // at most 450 ms, which is less than an election timeout
@@ -502,7 +503,7 @@ func TestFoundingSurvivesCrashes(t *testing.T) {
 			c.net.Heal()
 			c.startAll()
 			leader, _ := c.leader()
-			if id := c.id(); id == cluster.NewID(leader.cfg.Members) || leader.log.FoundingLevel() != 7 {
+			if id := c.id(); id == cluster.NewID(leader.cfg.Members) || leader.log.FoundingLevel() != feature.Floor {
 				t.Errorf("seed %d: the cluster has the id %v and the founding level %d", seed, id, leader.log.FoundingLevel())
 			}
 		})
@@ -541,7 +542,7 @@ func TestFoundersWaitForAgreement(t *testing.T) {
 // back a member that has lost its data.
 func TestClusterOfAnEarlierReleaseKeepsItsID(t *testing.T) {
 	t.Parallel()
-	inBubble(t, 3, func(c *Config) { c.Level = 3 }, func(t *testing.T, c *testNodes) {
+	inBubble(t, 3, func(c *Config) { c.Level = feature.Floor }, func(t *testing.T, c *testNodes) {
 		c.uninstall()
 		members := c.nodes[0].cfg.Members
 		list := cluster.NewID(members)

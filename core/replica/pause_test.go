@@ -34,19 +34,6 @@ func TestHaltDuringEarlyApplyRepeatsNothing(t *testing.T) {
 	}
 }
 
-// A member of release 0.4.0 refuses writes until the leader answers its report of disk space with 0.
-func TestReportOfDiskSpaceStopsNoWrites(t *testing.T) {
-	t.Parallel()
-	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
-		_, followers := c.leader()
-		for _, kind := range []peer.RequestKind{peer.RequestSpaceLow, peer.RequestSpaceOK} {
-			if low, err := followers[0].log.members.AskLeader(soon(t), peer.Request{Kind: kind}); low != 0 || err != nil {
-				t.Errorf("request %d: %d, %v", kind, low, err)
-			}
-		}
-	})
-}
-
 // fullTable is a disk on a machine that has no file descriptor left.
 type fullTable struct {
 	*disktest.Disk

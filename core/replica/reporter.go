@@ -41,12 +41,12 @@ type target struct {
 }
 
 // Confirm passes a report to Machine.Report of the leader, unless it is empty. It returns nil when the leader has got the
-// report, and no other node was elected before the call. It gives up after a few seconds. The first result is always false.
-func (l *Log) Confirm(ctx context.Context, report []byte) (earlierRelease bool, err error) {
+// report, and no other node was elected before the call. It gives up after a few seconds.
+func (l *Log) Confirm(ctx context.Context, report []byte) error {
 	if len(report) > MaxRecord {
-		return false, ErrTooLarge
+		return ErrTooLarge
 	}
-	return false, l.reporter.confirm(ctx, report)
+	return l.reporter.confirm(ctx, report)
 }
 
 // IsRecent reports whether this node has applied everything that the leader had applied 3 s ago, times Config.Scale.

@@ -69,7 +69,7 @@ func (c *testNodes) wantWell(t *testing.T) {
 	t.Helper()
 	c.settle()
 	for _, n := range c.running() {
-		if _, err := n.log.Confirm(soon(t), nil); err != nil || n.log.Trouble() != "" || !n.log.IsRecent() {
+		if err := n.log.Confirm(soon(t), nil); err != nil || n.log.Trouble() != "" || !n.log.IsRecent() {
 			t.Fatalf("%s has the trouble %q: %v", n.cfg.ID, string(n.log.Trouble()), err)
 		}
 		n.proposeInTurn(t, "well")
@@ -217,7 +217,7 @@ func TestLeaderWithoutAMajorityConfirmsNothing(t *testing.T) {
 		c.joinObserver("n4", leader)
 		c.net.CutOneWay(leader.cfg.ID, others[1].cfg.ID)
 		pass(time.Millisecond)
-		if _, err := leader.log.Confirm(soon(t), []byte("report")); err == nil {
+		if err := leader.log.Confirm(soon(t), []byte("report")); err == nil {
 			t.Error("the leader has confirmed a report with the reply of an observer")
 		}
 	})
@@ -228,7 +228,7 @@ func TestFollowerThatCannotReachTheLeaderStopsServing(t *testing.T) {
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		c.net.CutDialed(others[0].cfg.ID, leader.cfg.ID)
-		if _, err := others[0].log.Confirm(soon(t), nil); err == nil {
+		if err := others[0].log.Confirm(soon(t), nil); err == nil {
 			t.Error("the leader has confirmed a report that it cannot have got")
 		}
 		c.settle()
@@ -271,7 +271,7 @@ func TestFollowerThatIsBehindStopsServing(t *testing.T) {
 			pass(100 * time.Millisecond)
 		}
 		slow.wantTrouble(t, Behind, errorsOf(slow))
-		if _, err := slow.log.Confirm(soon(t), nil); err != nil || slow.log.IsRecent() {
+		if err := slow.log.Confirm(soon(t), nil); err != nil || slow.log.IsRecent() {
 			t.Errorf("the data are recent: %v; confirmation: %v", slow.log.IsRecent(), err)
 		}
 		slow.disk().Slow(0)

@@ -244,7 +244,7 @@ func (b *backend) startRelay() {
 		return
 	}
 	b.relay.PermitReplacement(func() error { return checkNATSLevel(b.node, core.NATSGenerationsLevel) })
-	b.relay.Start(b.node.Link, func() error { return checkNATSLevel(b.node, core.LinksLevel) })
+	b.relay.Start(b.node.Link, func() error { return checkNATSLevel(b.node, core.FloorLevel) })
 	// The core waits for the relay's connections when it closes, so the relay must close first. Closing it twice is safe.
 	b.closeLater(relayName, b.relay)
 }

@@ -3,6 +3,8 @@
 // A cluster writes only what belongs to its own level, so that every member can read it and the operator can go back to the
 // release before. A new cluster starts at the lowest level that its members support. The operator raises the level when
 // every member runs a newer release. The level never goes down.
+//
+// No member serves below Floor. So only the code that replays a log or reads a snapshot asks for a feature up to Floor.
 package feature
 
 // Level is the feature level of a cluster, or the newest one that a release supports.
@@ -11,6 +13,10 @@ type Level uint64
 const (
 	// First is the level of release 0.1.0, at which every cluster starts.
 	First = 1
+	// Floor is the lowest level at which a member serves: that of the last release, FloorRelease. A cluster with a lower
+	// level raises it first.
+	Floor        = 7
+	FloorRelease = "0.9.0"
 	// Newest is the newest level that this release supports. A release that adds a kind of record, or changes the format of
 	// snapshots, needs a new one.
 	Newest = 8

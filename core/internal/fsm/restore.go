@@ -30,22 +30,34 @@ func (s *State) leapRevisions() {
 }
 
 // FirstRecords returns the records with which a leader must begin its term, in an entry with the given time. It returns
-// none unless the cluster has just been restored.
-func FirstRecords(s *State, term uint64, wall int64) []txn.Txn {
-	if !s.followsRestore(term) {
+// none unless the cluster has just been restored, or is below feature.Floor.
+//
+// A restore takes effect at the level of its backup, because the old cluster has given out its numbers by the rules of
+// that level.
+func FirstRecords(s *State, term uint64, wall int64) (records []txn.Txn) {
+	steady := max(s.Steady, 1)
+	if s.followsRestore(term) {
+		records = s.restoreRecords(steady + s.clockOffset(wall, steady))
+	}
+	if s.Level < feature.Floor {
+		records = append(records, txn.Txn{Kind: txn.Raise, Level: feature.Floor})
+	}
+	if len(records) == 0 {
 		return nil
 	}
+	return append(records, txn.Txn{Kind: txn.Clock, Steady: steady}) // without it the epoch would begin at the time of the last entry
+}
+
+// restoreRecords returns the records that move the numbers of a restored cluster to a time.
+func (s *State) restoreRecords(now int64) []txn.Txn {
 	if !s.Level.Has(feature.Epochs) { // no record of level 1 skips zxids
 		return []txn.Txn{{Kind: txn.Raise, Level: uint64(feature.Epochs)}}
 	}
-	steady := max(s.Steady, 1)
-	now := steady + s.clockOffset(wall, steady)
 	begin, zxid := s.continuation(now)
-	records := []txn.Txn{begin}
-	if !s.Migration.Follows() {
-		records = append(records, s.firstWrites(zxid, now)...)
+	if s.Migration.Follows() {
+		return []txn.Txn{begin}
 	}
-	return append(records, txn.Txn{Kind: txn.Clock, Steady: steady})
+	return append([]txn.Txn{begin}, s.firstWrites(zxid, now)...)
 }
 
 // continuation returns the record that moves the zxid of a restored cluster, and the zxid that the state has after it.

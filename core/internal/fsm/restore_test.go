@@ -86,7 +86,7 @@ func TestRestoresGiveOutNoNumberTwice(t *testing.T) {
 				}
 				before = comparedNumbers(m)
 			}
-			if uint64(second.Level) != max(level, 2) {
+			if uint64(second.Level) != max(level, feature.Floor) {
 				t.Errorf("level %d has become %d", level, second.Level)
 			}
 		}

@@ -7,14 +7,11 @@
 // Overload alone delays nothing, because failovers of applications wait for leases. The delay needs a disruption within the
 // last [Max]: an election, the loss of a follower, or many resumed sessions, as after the restart of a proxy.
 //
-// A leader of release 0.5.0 does not know the question. The member then reports all sessions as heard, for a limited time.
-//
 // [Keeper.Run] is the only goroutine.
 package grace
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"time"
 
@@ -36,19 +33,15 @@ const (
 
 // Keeper tells the leader that this member is crowded, and knows on the leader whether any member is.
 type Keeper struct {
-	LastCrowded func() time.Time      // when this member last turned a client away; nil: it never does
-	Leader      func() string         // returns the leader's id, or ""
-	Members     func() int            // returns their number
-	Followers   func() int            // returns how many followers answer this member, if it leads
-	ReportAll   func(context.Context) // tells the leader that every session was heard
+	LastCrowded func() time.Time // when this member last turned a client away; nil: it never does
+	Leader      func() string    // returns the leader's id, or ""
+	Followers   func() int       // returns how many followers answer this member, if it leads
 	Peers       question.Transport
 	ID          string
 	Tick        time.Duration
-	MaxTimeout  time.Duration // of a session
 
 	told      atomic.Pointer[time.Time] // when a member last said that it is crowded
 	disrupted atomic.Pointer[time.Time] // when clients last had to reconnect
-	vouching  time.Time                 // when vouch last began; Run owns it
 
 	// The lock of the replicated state guards these.
 	resumed      int
@@ -129,19 +122,5 @@ func (k *Keeper) tell(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	_, err := k.Peers.Call(ctx, leader, question.Crowded, nil)
-	if errors.Is(err, question.ErrUnknown) && k.clientsReconnect() {
-		k.vouch(ctx)
-	}
 	return err == nil
-}
-
-// vouch renews all sessions at a leader of release 0.5.0. That leader sets no bound, so the member stops after Max. It then
-// pauses for so long that the longest session can expire even if all other members vouch at other times.
-func (k *Keeper) vouch(ctx context.Context) {
-	if time.Since(k.vouching) > time.Duration(k.Members())*(Max+k.MaxTimeout+returnTime) {
-		k.vouching = time.Now()
-	}
-	if time.Since(k.vouching) < Max {
-		k.ReportAll(ctx)
-	}
 }

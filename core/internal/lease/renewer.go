@@ -21,7 +21,7 @@ var errOver = fmt.Errorf("%w: the leader has not confirmed the session within it
 type Log interface {
 	// Confirm gives the leader a report, and returns nil when the leader has read it and has led after the call began.
 	// The first result has no meaning.
-	Confirm(ctx context.Context, report []byte) (bool, error)
+	Confirm(ctx context.Context, report []byte) error
 	// IsRecent reports whether this server has applied what the leader had applied a moment ago.
 	IsRecent() bool
 }
@@ -145,7 +145,7 @@ func (k *Renewer) report(ctx context.Context, leases []*Lease) (confirmed bool) 
 		sessions[i] = l.id
 	}
 	sent := k.now()
-	_, err := k.log.Confirm(ctx, EncodeReport(sessions))
+	err := k.log.Confirm(ctx, EncodeReport(sessions))
 	if err != nil {
 		for _, l := range leases {
 			l.session.HearAgain()

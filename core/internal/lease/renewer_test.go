@@ -25,16 +25,16 @@ type leader struct {
 	heard time.Time
 }
 
-func (l *leader) Confirm(_ context.Context, report []byte) (bool, error) {
+func (l *leader) Confirm(_ context.Context, report []byte) error {
 	if time.Sleep(time.Duration(l.delay.Load())); l.cutOff.Load() {
-		return false, errors.New("no leader")
+		return errors.New("no leader")
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if slices.Contains(DecodeReport(report), 7) {
 		l.heard = time.Now()
 	}
-	return false, nil
+	return nil
 }
 
 func (l *leader) IsRecent() bool { return !l.stale.Load() }

@@ -2,30 +2,55 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
 // Levels asks every member for the feature level that it supports. A member that does not answer has 0.
 func (n *Node) Levels(ctx context.Context) map[string]uint64 {
-	var asked sync.WaitGroup
-	var mu sync.Mutex // guards levels
 	levels := make(map[string]uint64)
-	for _, m := range n.Members() {
-		asked.Go(func() {
-			level := n.Config.Level
-			if m.ID != n.Self.ID {
-				level, _ = n.ask.askLevel(ctx, m) // the caller names the member that does not answer
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			levels[m.ID] = level
-		})
+	for _, s := range n.askLevels(ctx, n.Members()) {
+		levels[s.member] = s.level // the caller names the member that does not answer
 	}
-	asked.Wait()
 	return levels
+}
+
+func (n *Node) askLevels(ctx context.Context, members []cluster.Member) answers {
+	return askAll(members, func(m cluster.Member) (s standing, err error) {
+		s.level = n.Config.Level
+		if m.ID != n.Self.ID {
+			s.level, err = n.ask.askLevel(ctx, m)
+		}
+		return s, err
+	})
+}
+
+// CheckFloor returns nil if a majority of the voters supports feature.Floor, and no member that answers is too old. For
+// a member that is too old the error wraps peer.ErrOldRelease. A member that is down does not count, because the cluster
+// must serve before the operator can remove that member.
+func (n *Node) CheckFloor(ctx context.Context) error {
+	members, voters, ready := n.Members(), 0, 0
+	all := n.askLevels(ctx, members)
+	for i, s := range all {
+		switch {
+		case errors.Is(s.err, peer.ErrOldRelease):
+			return s.err
+		case peer.IsOldLevel(s.level):
+			return fmt.Errorf("%s: %w", s.member, peer.ErrOldRelease)
+		case members[i].Observer:
+			continue
+		case s.err == nil:
+			ready++
+		}
+		voters++
+	}
+	if ready <= voters/2 {
+		return errors.Join(fmt.Errorf("only %d of %d voters have reported their feature levels", ready, voters), all.errors())
+	}
+	return nil
 }
 
 // keyFounding is the key in the meta store for the founding level. Its value is the id of the cluster with the level in

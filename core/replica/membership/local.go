@@ -92,7 +92,7 @@ func (l *local) refuseOtherNode(id string) (reply peer.Reply, refused bool) {
 }
 
 // answerAboutSelf answers a request for the state of this node.
-func (l *local) answerAboutSelf(ctx context.Context, r peer.Request) peer.Reply {
+func (l *local) answerAboutSelf(r peer.Request) peer.Reply {
 	if refusal, refused := l.refuseOtherNode(r.Member.ID); refused {
 		return refusal
 	}
@@ -104,8 +104,6 @@ func (l *local) answerAboutSelf(ctx context.Context, r peer.Request) peer.Reply 
 		return l.answerState()
 	case peer.RequestLevel:
 		reply.Value = l.Level
-	case peer.RequestAsk:
-		reply.Text = l.AnswerQuestion(ctx, r.Member.Addr)
 	case peer.RequestHasData:
 		if l.hasData() {
 			reply.Value = 1

@@ -43,15 +43,13 @@ type Config struct {
 	Store     *disk.Store
 	Logger    *raftlog.Logger
 
-	RaftEnds       <-chan struct{}                      // closed when raft is told to shut down
-	IsLeader       func() bool                          // this node leads and has applied everything committed before
-	HasLeader      func() bool                          // this node leads, or follows a leader that it reaches
-	MembersIndex   func() uint64                        // of the member list that the state machine knows
-	OnChange       func()                               // called on the leader when a member has another role or address
-	AnswerOther    func(r peer.Request) peer.Reply      // answers, on the leader, requests that are not about members
-	AnswerQuestion func(context.Context, string) string // answers Node.Ask
-	DiskHangs      func() bool                          // a write to the disk does not end; nil: that is not known
-	Halted         func() error                         // why this node applies nothing; nil: it does
+	RaftEnds     <-chan struct{} // closed when raft is told to shut down
+	IsLeader     func() bool     // this node leads and has applied everything committed before
+	HasLeader    func() bool     // this node leads, or follows a leader that it reaches
+	MembersIndex func() uint64   // of the member list that the state machine knows
+	OnChange     func()          // called on the leader when a member has another role or address
+	DiskHangs    func() bool     // a write to the disk does not end; nil: that is not known
+	Halted       func() error    // why this node applies nothing; nil: it does
 }
 
 // Node is this node as a member of its cluster. Its methods may be called by any goroutine. It passes the work to its parts,
@@ -140,8 +138,8 @@ func (n *Node) Answer(ctx context.Context, r peer.Request) peer.Reply {
 		return refuseOtherCluster(r.Cluster, n.Cluster())
 	}
 	switch r.Kind {
-	case peer.RequestProgress, peer.RequestHasData, peer.RequestLevel, peer.RequestState, peer.RequestAsk:
-		return n.local.answerAboutSelf(ctx, r)
+	case peer.RequestProgress, peer.RequestHasData, peer.RequestLevel, peer.RequestState:
+		return n.local.answerAboutSelf(r)
 	case peer.RequestStanding:
 		return n.joiner.answerStanding(r)
 	case peer.RequestCharter:
@@ -156,5 +154,5 @@ func (n *Node) Answer(ctx context.Context, r peer.Request) peer.Reply {
 	case peer.RequestJoin, peer.RequestAdd, peer.RequestPromote, peer.RequestRemove, peer.RequestRejoin, peer.RequestIsMember, peer.RequestMove:
 		return n.changer.answerAsLeader(ctx, r)
 	}
-	return n.AnswerOther(r)
+	return refusef("this release does not know the request")
 }

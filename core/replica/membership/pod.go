@@ -277,7 +277,7 @@ func (p *pod) explainWait(id cluster.ID, why error) error {
 func (p *pod) surveyPods() (full, empty []string, silent error) {
 	all := askAll(p.pods(), func(m cluster.Member) (s standing, err error) {
 		request := peer.Request{Kind: peer.RequestHasData, Member: cluster.Member{ID: m.ID}}
-		reply := p.answerAboutSelf(p.ctx, peer.Request{Kind: peer.RequestHasData})
+		reply := p.answerAboutSelf(peer.Request{Kind: peer.RequestHasData})
 		if m.ID != p.Self.ID {
 			reply, err = p.Port.AskAt(p.ctx, m, request, peer.QuickReply)
 		}

@@ -178,7 +178,7 @@ func (f *founder) enter() (err error) {
 		return f.confirm(roll)
 	}
 	c, found := roll.charterForSelf()
-	if id := roll.clusterToJoin(); id != 0 && !found && !roll.hasEarlierRelease() {
+	if id := roll.clusterToJoin(); id != 0 && !found {
 		f.majoritySince = time.Time{}
 		return f.joinLate(id)
 	}
@@ -198,7 +198,7 @@ func (f *founder) enter() (err error) {
 func (f *founder) confirm(roll rollCall) error {
 	c := f.charter
 	holders := roll.holders(c)
-	if holders > len(f.list)/2 || c.id == c.backup { // an earlier release holds no charter
+	if holders > len(f.list)/2 || c.id == c.backup { // no other member holds a stored charter of that form
 		return f.adopt(c)
 	}
 	if !roll.isHopeless(c) {
@@ -214,24 +214,20 @@ func (f *founder) confirm(roll rollCall) error {
 // decide returns a new charter, or says what this node waits for.
 func (f *founder) decide(roll rollCall) (charter, error) {
 	c, ready, first := roll.draft()
-	mixed := roll.hasEarlierRelease()
-	if ready <= len(f.list)/2 && !mixed {
+	if ready <= len(f.list)/2 {
 		f.majoritySince = time.Time{}
 		return c, fmt.Errorf("it needs a majority of newly restored members, and has %d of %d. %s", ready, len(f.list), roll.describeAbsent())
 	}
 	if f.majoritySince.IsZero() {
 		f.majoritySince = time.Now()
 	}
-	if ready < len(f.list) && !mixed && time.Since(f.majoritySince) < founderWait {
+	if ready < len(f.list) && time.Since(f.majoritySince) < founderWait {
 		return c, fmt.Errorf("it waits %v for the other members. %s", founderWait, roll.describeAbsent())
 	}
 	if first != f.place {
 		return c, errYields
 	}
-	c.id = c.backup // an earlier release takes no other
-	if !mixed {
-		c.id, c.term = cluster.RandomID(listID(f.list)), f.firstTerm()
-	}
+	c.id, c.term = cluster.RandomID(listID(f.list)), f.firstTerm()
 	return c, nil
 }
 
@@ -244,9 +240,6 @@ func (f *founder) adopt(c charter) error {
 		return err
 	}
 	f.log.Info("the restored members begin a new cluster", "cluster", c.id)
-	if c.id == c.backup {
-		f.log.Warn("a member runs release 0.4.0 or an earlier one, so another restore of this backup can get the same cluster id")
-	}
 	return nil
 }
 

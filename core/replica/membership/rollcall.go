@@ -21,7 +21,6 @@ type presence struct {
 	charter
 	member string
 	err    error // why the member has not answered
-	unused bool  // it runs a release up to 0.4.0, and has the same backup and no later entry
 }
 
 // rollCall holds the answers of all members of a restore, in the order of their names.
@@ -40,34 +39,24 @@ func (f *founder) callRoll(own charter) rollCall {
 		if i == f.place {
 			p.charter = own
 		} else {
-			asking.Go(func() { p.charter, p.unused, p.err = f.askCharter(m, own.backup) })
+			asking.Go(func() { p.charter, p.err = f.askCharter(m, own.backup) })
 		}
 	}
 	asking.Wait()
 	return roll
 }
 
-// askCharter returns the charter of a member, and presence.unused.
-func (f *founder) askCharter(m cluster.Member, backup cluster.ID) (c charter, unused bool, err error) {
+// askCharter returns the charter of a member.
+func (f *founder) askCharter(m cluster.Member, backup cluster.ID) (c charter, err error) {
 	request := peer.Request{Kind: peer.RequestCharter, After: uint64(backup), Member: cluster.Member{ID: m.ID, Addr: f.Self.ID}}
 	reply, err := f.Port.AskMember(f.ctx, m, request, peer.QuickReply)
 	if err != nil {
-		return c, false, err
+		return c, err
 	}
-	if reply.Kind == peer.Done {
-		c, err = decodeCharter([]byte(reply.Text))
-		return c, false, err
+	if reply.Kind != peer.Done {
+		return c, errOfMember(reply)
 	}
-	// A release up to 0.4.0 does not know the question. It takes charter.backup as the id of a restored cluster.
-	request = peer.Request{Kind: peer.RequestProgress, Cluster: backup, Member: cluster.Member{ID: m.ID}}
-	reply, err = f.Port.AskMember(f.ctx, m, request, peer.QuickReply)
-	if its := refusingCluster(reply); err != nil || its != 0 {
-		return charter{id: its}, false, err
-	}
-	if err := errOfMember(reply); err != nil || reply.Value == 0 {
-		return c, false, err
-	}
-	return charter{id: backup}, reply.Value == f.raft.LastIndex(), nil
+	return decodeCharter([]byte(reply.Text))
 }
 
 func (r rollCall) own() charter { return r.all[r.place].charter }
@@ -135,26 +124,18 @@ func (r rollCall) draft() (c charter, ready, first int) {
 	return c, ready, slices.IndexFunc(r.all, r.isReady)
 }
 
-// hasEarlierRelease reports whether all members are newly restored, and some of them run a release up to 0.4.0.
-func (r rollCall) hasEarlierRelease() bool {
-	return slices.ContainsFunc(r.all, func(p presence) bool { return p.unused }) &&
-		!slices.ContainsFunc(r.all, func(p presence) bool { return !p.unused && !r.isReady(p) })
-}
-
 // describeAbsent says why members are not ready, and what the operator can do.
 func (r rollCall) describeAbsent() string {
 	var causes []string
 	advice := "Restore the same backup on them, and start them"
 	for _, p := range r.all {
-		if p.id != 0 && !p.unused {
+		if p.id != 0 {
 			advice = "To go back to this backup, restore it on them too. To keep their data, move the data folder of this node away, and restart it"
 		}
 		switch {
 		case r.isReady(p):
 		case p.err != nil:
 			causes = append(causes, fmt.Sprintf("%s does not answer: %v", p.member, withNextStep(p.err)))
-		case p.unused:
-			causes = append(causes, p.member+" runs an earlier release, so all members must be up")
 		case p.backup != 0 && p.backup != r.own().backup:
 			causes = append(causes, p.member+" was restored from another backup, or with other --members, --until or --above")
 		case p.id != 0:

@@ -31,7 +31,7 @@ type standing struct {
 	err        error // why the member has not answered; all below is then zero
 	stage      stage
 	id         cluster.ID // of its cluster, or the one that it proposes; 0: none yet
-	level      uint64     // the feature level that it supports; not needed of a member with data
+	level      uint64     // the feature level that it supports; a member with data may leave it 0
 	sameVoters bool       // its log has the members of the asker's list, and all but the asker vote
 }
 
@@ -101,6 +101,9 @@ func (j *joiner) askStanding(m cluster.Member) (s standing, err error) {
 	s.id = cluster.ID(reply.Value)
 	if _, err := fmt.Sscanf(reply.Text, standingFormat, &s.stage, &s.level, &s.sameVoters); err != nil {
 		return s, fmt.Errorf("%s gives the unknown answer %q", m.Addr, reply.Text)
+	}
+	if peer.IsOldLevel(s.level) {
+		return s, fmt.Errorf("%s: %w", m.ID, peer.ErrOldRelease)
 	}
 	return s, nil
 }

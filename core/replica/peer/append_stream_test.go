@@ -166,16 +166,3 @@ func FuzzAppendStream(f *testing.F) {
 		}
 	})
 }
-
-// An ack for entry 6 of term 2 says nothing about an entry 6 that this node has made in term 1.
-func TestOnlyAcksOfAnEntrysTermCount(t *testing.T) {
-	follower, leader := newEarlyFollower("n2", raft.AppendEntriesRequest{Term: 2}), new(Transport)
-	leader.appends.Store(&earlyAppends{term: 2, followers: []*earlyFollower{follower}})
-	follower.replied(ack{end: position{6, 2}, success: true})
-	follower.replied(ack{end: position{7, 2}})
-	for entry, want := range map[position][]string{{5, 2}: {"n2"}, {6, 2}: {"n2"}, {7, 2}: nil, {6, 1}: nil} {
-		if got := leader.Acknowledged(&raft.Log{Index: entry.index, Term: entry.term}); !slices.Equal(got, want) {
-			t.Errorf("entry %d is acknowledged by %q, want %q", entry, got, want)
-		}
-	}
-}

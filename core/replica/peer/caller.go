@@ -63,7 +63,7 @@ func (p *Port) isCaller(r Request) bool {
 
 // readCaller accepts the greeting of a caller, and reads its address.
 func (p *Port) readCaller(conn net.Conn, names Request) {
-	if _, err := conn.Write(appendReply(nil, Reply{Kind: Done, Value: namingMark, Text: protocolText})); err != nil {
+	if _, err := conn.Write(appendReply(nil, Reply{Kind: Done, Value: namingMark, Text: greetingText})); err != nil {
 		return
 	}
 	var header raft.RPCHeader

@@ -16,7 +16,7 @@ import (
 )
 
 // A call carries one question of package question, and its answer. A call stream carries one call after the other. It is a
-// connection of the kind of report streams with another version in its hello, because release 0.4.0 would log a new kind.
+// connection of the kind of report streams with another version in its hello.
 //
 //	question  length of the name, 1 byte; the name; length of the body as uvarint; the body
 //	answer    outcome, 1 byte; length of the body as uvarint; the body, or the text of the error
@@ -65,18 +65,11 @@ func (p *Port) call(ctx context.Context, to cluster.Member, name question.Name, 
 			} // the member may have restarted since the last call
 		}
 	}
-	if to.ID == "" || p.releases.isPrevious(to.ID) {
-		return p.callInOldForm(ctx, to, name, body)
-	}
 	s := &callStream{cluster: p.Cluster(), addr: to.Addr, hello: appendHello(nil, p.self(), 0)}
 	s.hello[0] = callsVersion
 	conn, err := p.dial(ctx, kindReports, to, greetTimeout)
 	if err != nil {
 		return nil, err
-	}
-	if p.releases.isPrevious(to.ID) { // the greeting has shown that
-		abort(conn)
-		return p.callInOldForm(ctx, to, name, body)
 	}
 	s.conn, s.from = conn, bufio.NewReader(conn)
 	answer, _, err := p.callOn(ctx, s, to, name, body)
@@ -165,7 +158,7 @@ func (p *Port) serveCalls(conn net.Conn) {
 			return
 		}
 		outcome := byte(callAnswered)
-		answer, err := p.handle(question.Name(name), body, question.MaxBody)
+		answer, err := p.handle(question.Name(name), body)
 		if errors.Is(err, question.ErrUnknown) {
 			outcome, answer = callUnknown, nil
 		} else if err != nil {
@@ -178,15 +171,15 @@ func (p *Port) serveCalls(conn net.Conn) {
 	}
 }
 
-// handle returns the answer of the handler for a name, or an error if that answer is longer than limit.
-func (p *Port) handle(name question.Name, body []byte, limit int) ([]byte, error) {
+// handle returns the answer of the handler for a name, or an error if that answer is too large.
+func (p *Port) handle(name question.Name, body []byte) ([]byte, error) {
 	handler := p.handlers.Calls[name]
 	if handler == nil {
 		return nil, question.ErrUnknown
 	}
 	answer, err := handler(p.ctx, body)
-	if err == nil && len(answer) > limit {
-		answer, err = nil, tooLarge("the answer", name, len(answer), limit)
+	if err == nil && len(answer) > question.MaxBody {
+		answer, err = nil, tooLarge("the answer", name, len(answer), question.MaxBody)
 	}
 	if err != nil {
 		p.logger.WarnSometimes("answer "+string(name), "a question of another member was not answered", "question", name, "error", err)

@@ -84,7 +84,7 @@ func TestCallBeyondALimitIsAnError(t *testing.T) {
 		if _, err := n1.Call(t.Context(), n2Member, "later", nil); !errors.Is(err, question.ErrUnknown) {
 			t.Errorf("an unknown name: %v", err)
 		}
-		request := Request{Kind: RequestAsk, Member: cluster.Member{Addr: strings.Repeat("a", 256)}}
+		request := Request{Kind: RequestMove, Member: cluster.Member{Addr: strings.Repeat("a", 256)}}
 		if _, err := n1.AskMember(t.Context(), n2Member, request, QuickReply); err == nil || !strings.Contains(err.Error(), "has 256 bytes") {
 			t.Errorf("a long request: %v", err)
 		}
@@ -165,32 +165,6 @@ func TestKeptConnectionEndsWithTheAddress(t *testing.T) {
 		defer successor.Close()
 		if _, err := n1.Call(t.Context(), memberAt("n2", "elsewhere"), "new", nil); err != nil {
 			t.Error(err)
-		}
-	})
-}
-
-// A member of release 0.4.0 asks in the old forms. An answer that does not fit them is refused, and not cut.
-func TestBytesOfTheOldForms(t *testing.T) {
-	long := func(context.Context, []byte) ([]byte, error) { return make([]byte, 256), nil }
-	list := func(context.Context, []byte) ([]byte, error) { return []byte("list"), nil }
-	calls := question.Handlers{question.Room: echo, question.Audited: long, question.Frontends: echo, question.Vitals: list}
-	withCalls(t, calls, func(t *testing.T, n *network, _, _ *Port) {
-		const ask, value = "\x02\x0C\x00\x00\x00\x00\x00\x00\x00\x07\x00\x00\x00\x00\x00\x00\x00\x00\x02n2", "\x00\x00\x00\x00\x00\x00\x00\x00"
-		for _, c := range []struct {
-			kind       byte
-			sent, want string
-		}{
-			{kindRequest, ask + "\x03\x08hi", "\x01" + value + "\x02hi"},
-			{kindRequest, ask + "\x01\x06", "\x01" + value + "\x03yes"},
-			{kindRequest, ask + "\x01\x09", "\x02" + value},
-			{0xAA, "\x00\x02hi", "hi"},
-			{0xAB, "", "list"},
-		} {
-			conn := n.connectAs(t, "n1", "n2", c.kind)
-			if c.sent != "" {
-				mustWrite(t, conn, c.sent)
-			}
-			wantRead(t, conn, c.want)
 		}
 	})
 }

@@ -17,7 +17,7 @@
 // cluster or another member before raft or a handler reads a message (greeting.go).
 //
 // A node runs beside nodes of the release before during a rolling upgrade, so the bytes of the protocol must not change;
-// tests compare them with those of that release. A node refuses older ones (releases.go).
+// tests compare them with those of that release. A node refuses those below feature.Floor (releases.go).
 //
 // Every write on several nodes goes through two additions to raft. The leader sends an entry to the others while it writes
 // the entry itself (early_append.go), and announces a commit at once (commit_notices.go). The

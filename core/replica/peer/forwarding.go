@@ -161,13 +161,6 @@ func (p *Port) ForwardTo(self string, leader cluster.Member, term uint64, pause 
 	})
 }
 
-// Forward starts a Forwarder to whichever node answers at an address.
-//
-// Deprecated: Use ForwardTo, which checks who answers.
-func (p *Port) Forward(self, addr string, term uint64, pause time.Duration, changed func()) *Forwarder {
-	return p.ForwardTo(self, cluster.Member{Addr: addr}, term, pause, changed)
-}
-
 func newForwarder(self string, term uint64, pause time.Duration, changed func(), connect func(context.Context) (net.Conn, error)) *Forwarder {
 	ctx, cancel := context.WithCancel(context.Background())
 	f := &Forwarder{self: self, term: term, connect: connect, changed: changed, cancel: cancel, done: make(chan struct{})}

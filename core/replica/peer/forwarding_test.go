@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica/batch"
-	"github.com/grove-coordination/grove/core/replica/simnet"
 )
 
 var errTest = errors.New("the test closes it")
@@ -147,7 +146,7 @@ func TestForwarderConnectsUntilTheLeaderAccepts(t *testing.T) {
 			}
 		}})
 		changes := 0
-		f := p.Forward("n2", simnet.Addr("n1"), 5, 0, func() { changes++ })
+		f := p.ForwardTo("n2", memberAt("", "n1"), 5, 0, func() { changes++ })
 		wait(time.Second)
 		if !f.Ready() || attempts != 3 || changes != 3 {
 			t.Fatalf("ready %v after %d attempts, the node was told %d times, want true after 3, 3 times", f.Ready(), attempts, changes)
@@ -289,7 +288,7 @@ func TestBytesOfTheForwardingFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
 		p, leader := n.start(t, "n2", nil, Handlers{}), n.Listen("n1")
-		f := p.Forward("n2", simnet.Addr("n1"), 5, 0, func() {})
+		f := p.ForwardTo("n2", memberAt("", "n1"), 5, 0, func() {})
 		defer f.Close(errTest)
 		conn, err := leader.Accept()
 		if err != nil {

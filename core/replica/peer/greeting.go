@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -28,12 +29,7 @@ const (
 	kindReports  = 0xA8 // also question streams and call streams, which its hello tells apart
 	kindEntries  = 0xAC
 
-	// The old forms of five questions; see calls_previous.go.
-	kindClients   = 0xA6
-	kindDenials   = 0xA9
-	kindFrontends = 0xAA
-	kindVitals    = 0xAB
-	kindRevisions = 0xAD
+	// 0xA6, 0xA9 to 0xAB and 0xAD were in use, and stay free.
 
 	firstByteOfTLS = 0x16 // RFC 8446, 5.1
 )
@@ -48,7 +44,9 @@ var (
 )
 
 // isKind reports whether this release knows a kind of connection.
-func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindRevisions }
+func isKind(kind byte) bool {
+	return slices.Contains([]byte{kindRaft, kindForward, kindRequest, kindSnapshot, kindLink, kindAppends, kindReports, kindEntries}, kind)
+}
 
 // greeting is the beginning of a connection without names.
 func greeting(kind byte, id cluster.ID) []byte {
@@ -108,10 +106,8 @@ func (p *Port) warnOtherCluster(conn net.Conn, id cluster.ID) {
 //
 //	request  RequestHasData; After is namingMark plus the kind of the connection; the id is that of the receiver, and the
 //	         address is the id of the sender
-//	reply    Done with the value namingMark: the connection continues as one of that kind, and the text tells the
-//	         receiver's release (releases.go). Refused: the text says why
-//
-// A member of a release up to 0.2.0 replies with another value.
+//	reply    Done with the value namingMark: the connection continues as one of that kind, and the text has a
+//	         feature level of the receiver (releases.go). Refused: the text says why
 const (
 	namingMark = 0x6E616D6564000000 // "named"
 	kindBits   = 0xFF
@@ -149,31 +145,26 @@ func (p *Port) self() string {
 	return ""
 }
 
-// sendNames sends the greeting of a named connection, and returns no error when the right member has answered. It
-// cannot tell previousRelease from 0.3.0.
+// sendNames sends the greeting of a named connection, and returns no error when the right member has answered.
 func (p *Port) sendNames(conn net.Conn, kind byte, to cluster.Member) (release, error) {
 	names := Request{Kind: RequestHasData, Cluster: p.Cluster(), After: namingMark | uint64(kind), Member: cluster.Member{ID: to.ID, Addr: p.self()}}
 	if kind == kindRequest && !p.RaftAllowed() {
 		names.Cluster = 0 // this node does not know its cluster yet; the request says which one it means
 	}
 	if _, err := conn.Write(appendRequest(greeting(kindRequest, 0), names)); err != nil {
-		return thisRelease, err
+		return recentRelease, err
 	}
 	reply, err := readReply(conn)
 	switch {
 	case err != nil:
-		return thisRelease, err
-	case reply.Kind == Done && reply.Value != namingMark:
-		return oldRelease, nil
-	case reply.Kind == Done && reply.Text == "":
-		return previousRelease, nil
+		return recentRelease, err
 	case reply.Kind == Done:
-		return thisRelease, nil
+		return releaseOf(reply), nil
 	}
 	if found := wrongMemberText.FindStringSubmatch(reply.Text); found != nil && !strings.HasPrefix(reply.Text, otherClusterText) {
-		return thisRelease, &wrongMemberError{meant: to, reached: found[1]}
+		return recentRelease, &wrongMemberError{meant: to, reached: found[1]}
 	}
-	return thisRelease, &refusalError{reply}
+	return recentRelease, &refusalError{reply}
 }
 
 // hasNames reports whether a request is the greeting of a named connection.
@@ -184,7 +175,7 @@ func hasNames(r Request) bool { return r.Kind == RequestHasData && r.After&^kind
 func (p *Port) acceptNames(conn net.Conn, names Request) (kind byte, ok bool) {
 	kind = byte(names.After & kindBits)
 	refusal := p.checkNames(conn, kind, names)
-	reply := Reply{Kind: Done, Value: namingMark, Text: protocolText}
+	reply := Reply{Kind: Done, Value: namingMark, Text: greetingText}
 	if refusal != "" {
 		reply = Reply{Kind: Refused, Text: refusal}
 	}

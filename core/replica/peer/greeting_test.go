@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/simnet"
 )
@@ -41,7 +42,7 @@ func TestUnknownConnectionIsRefusedAndLoggedOnce(t *testing.T) {
 		"HTTP":                          {"G", "not a Grove node", 0},
 		"later kind of connection":      {"\xBF", "one of another version", 0},
 		"TLS, and this node has none":   {"\x16", "no tls.peer_certificate", 0},
-		"raft of release 0.2.0":         {string(greeting(kindRaft, thisCluster)), "a release before 0.4.0", 0},
+		"raft without names":            {string(greeting(kindRaft, thisCluster)), "its release is too old", 0},
 		"silence":                       {"", "i/o timeout", greetTimeout},
 		"half of a greeting":            {"\xA1\x00\x00", "i/o timeout", greetTimeout},
 		"later version of forwarding":   {string(greeting(kindForward, thisCluster)) + "\x09\x00\x00\x00\x00\x00\x00\x00\x01", "version 9", 0},
@@ -165,7 +166,7 @@ var senders = map[string]func(context.Context, *Transport, cluster.Member) error
 		return err
 	},
 	"clients": func(ctx context.Context, t *Transport, to cluster.Member) error {
-		_, err := t.port.ClientsOf(ctx, to)
+		_, err := t.port.Call(ctx, to, question.Clients, nil)
 		return err
 	},
 	"link": func(ctx context.Context, t *Transport, to cluster.Member) error {
@@ -185,7 +186,8 @@ func TestConnectionForAnotherMemberIsRefused(t *testing.T) {
 					served := func() { t.Error("a handler has got the connection") }
 					handlers := Handlers{
 						Forward: func(*FollowerStream) { served() }, Snapshot: func(*SnapshotRequest) { served() }, Link: func(net.Conn) { served() },
-						Answer: func(context.Context, Request) Reply { served(); return Reply{Kind: Done} }, Clients: func() []byte { served(); return nil },
+						Answer: func(context.Context, Request) Reply { served(); return Reply{Kind: Done} },
+						Calls:  question.Handlers{question.Clients: func(context.Context, []byte) ([]byte, error) { served(); return nil, nil }},
 					}
 					n1, n2 := n.startMember(t, "n1", handlers), n.startMember(t, "n2", handlers)
 					want := fmt.Sprintf("the address %s:2888 leads to %[1]s, and not to n3", reached)
@@ -226,10 +228,10 @@ func TestPooledConnectionServesOneMember(t *testing.T) {
 func TestBytesOfANamedConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
-		n.startMember(t, "n2", Handlers{Clients: func() []byte { return []byte("list") }})
+		n.startMember(t, "n2", Handlers{Link: func(conn net.Conn) { _, _ = conn.Write([]byte("list")) }})
 		conn := n.connect(t, "n2")
-		mustWrite(t, conn, "\xA3\x02\x0A"+"\x00\x00\x00\x00\x00\x00\x00\x07"+"named\x00\x00\xA6"+"\x02n2"+"\x02n1")
-		wantRead(t, conn, "\x01named\x00\x00\x00"+"\x015"+"list")
+		mustWrite(t, conn, "\xA3\x02\x0A"+"\x00\x00\x00\x00\x00\x00\x00\x07"+"named\x00\x00\xA5"+"\x02n2"+"\x02n1")
+		wantRead(t, conn, "\x01named\x00\x00\x00"+"\x01"+greetingText+"list")
 	})
 }
 
@@ -288,14 +290,15 @@ func TestMemberIsFoundAtAnyOfItsAddresses(t *testing.T) {
 				n.Listen("silent")
 				n1 := n.startMember(t, "n1", Handlers{})
 				for _, id := range []string{"n2", "n3"} {
-					n.startMember(t, id, Handlers{Clients: func() []byte { return []byte(id) }})
+					name := func(context.Context, []byte) ([]byte, error) { return []byte(id), nil }
+					n.startMember(t, id, Handlers{Calls: question.Handlers{question.Clients: name}})
 				}
 				var addresses listed
 				for host := range strings.FieldsSeq(hosts) {
 					addresses = append(addresses, memberAt("n2", host))
 				}
 				n1.port.SetDirectory(addresses)
-				if got, err := n1.port.ClientsOf(t.Context(), addresses[0]); string(got) != "n2" || since(start) != after {
+				if got, err := n1.port.Call(t.Context(), addresses[0], question.Clients, nil); string(got) != "n2" || since(start) != after {
 					t.Errorf("%q, %v after %v, want the answer of n2 after %v", got, err, since(start), after)
 				}
 			})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/internal/histogram"
@@ -35,10 +36,6 @@ type Handlers struct {
 	Snapshot func(*SnapshotRequest)                     // sends a snapshot
 	Link     func(net.Conn)                             // serves a link until it ends; nil: links are closed
 	Calls    question.Handlers                          // answer Port.Call
-
-	// These answer the questions of the same names, unless Calls has them. Nil: the answer is empty.
-	Clients, Denials, Vitals func() []byte
-	Frontends, Revisions     func(request []byte) []byte
 
 	// Entries returns the intact entries of this node from an index on, for Port.EntriesAt; nil: it has none.
 	Entries func(from uint64) iter.Seq[*raft.Log]
@@ -91,7 +88,6 @@ type Port struct {
 
 // NewPort makes a port that sends requests, and accepts nothing before Start. Close closes the listener.
 func NewPort(listener net.Listener, config *tls.Config, handlers Handlers, logger *raftlog.Logger) *Port {
-	handlers.Calls = handlers.allCalls()
 	p := &Port{
 		listener: listener, dialer: new(net.Dialer), tls: config, handlers: handlers, logger: logger,
 		raftConns: make(chan net.Conn), raftAllowed: make(chan struct{}), conns: make(map[*portConn]string),
@@ -260,7 +256,7 @@ func (p *Port) serveRequestOrNames(conn net.Conn) {
 		}
 	case r.Kind == RequestJoin && !p.hasStarted():
 		_, _ = conn.Write(appendReply(nil, Reply{Kind: NotLeader})) // the sender asks again in any case
-	case r != releaseRequest && !p.awaitStart():
+	case !asksAnyLevel(r) && !p.awaitStart():
 	case !hasNames(r):
 		p.answer(conn, r)
 	default:
@@ -291,8 +287,6 @@ func (p *Port) handOver(conn net.Conn, kind byte) {
 		p.serveLink(conn)
 	case kindEntries:
 		serveEntries(conn, p.handlers.Entries)
-	case kindClients, kindDenials, kindVitals, kindFrontends, kindRevisions:
-		p.serveOldForm(conn, kind)
 	default:
 		p.giveToRaft(conn)
 	}
@@ -348,16 +342,12 @@ func (p *Port) answer(conn net.Conn, r Request) {
 }
 
 func (p *Port) replyTo(r Request) Reply {
-	if r == releaseRequest {
-		return Reply{Kind: Done, Value: namingMark}
-	}
-	reply, isOldForm := p.answerOldForm(r)
-	if isOldForm {
-		return reply
+	if asksAnyLevel(r) {
+		return Reply{Kind: Done, Value: feature.Newest}
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, answerTimeout)
 	defer cancel()
-	reply = p.handlers.Answer(ctx, r)
+	reply := p.handlers.Answer(ctx, r)
 	if reply.Kind != Refused && len(reply.Text) > cluster.MaxText {
 		return Reply{Kind: Refused, Text: fmt.Sprintf("the reply has %d bytes, and the limit is %d", len(reply.Text), cluster.MaxText)}
 	}
@@ -369,13 +359,6 @@ func (p *Port) replyTo(r Request) Reply {
 // LinkTo opens a link to a member. A member that takes no links closes it.
 func (p *Port) LinkTo(ctx context.Context, to cluster.Member) (net.Conn, error) {
 	return p.dial(ctx, kindLink, to, greetTimeout)
-}
-
-// Link opens a link to whichever node answers at an address.
-//
-// Deprecated: Use LinkTo, which checks who answers.
-func (p *Port) Link(ctx context.Context, addr string) (net.Conn, error) {
-	return p.LinkTo(ctx, cluster.Member{Addr: addr})
 }
 
 func (p *Port) serveLink(conn net.Conn) {

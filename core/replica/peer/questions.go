@@ -3,7 +3,6 @@ package peer
 import (
 	"bufio"
 	"context"
-	"errors"
 	"net"
 	"time"
 
@@ -17,11 +16,6 @@ import (
 //
 // These streams belong to raft's read index. Any other question is a call, see calls.go.
 const questionsVersion = 2
-
-// ErrNoQuestions was returned for a member of release 0.3.0.
-//
-// Deprecated: Such a member gives ErrOldRelease.
-var ErrNoQuestions = errors.New("the member has a release without question streams")
 
 // Questions is the asking end of a question stream. One goroutine at a time may use it.
 type Questions struct {

@@ -3,36 +3,51 @@ package peer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"strconv"
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
-// A member speaks to members of its own release and of the one before, and refuses older ones. It learns the release
-// whenever it connects: this release accepts a greeting with protocolText. The greetings of 0.3.0 and 0.4.0 are the same, so
-// the port then asks for the feature level. All members connect to each other every few seconds.
-const (
-	protocolText  = "5" // the feature level of the release that has last changed the protocol
-	previousLevel = 4
-)
+// A member speaks only to members that support feature.Floor. So a leader has the votes of a majority that can read the
+// record which raises the level, and it sends that record to no other member.
+//
+// The port learns the level whenever it connects: a member accepts a greeting with a level that it supports. Several
+// releases name a lower level there than they have, so the port then asks. All members connect to each other every few
+// seconds.
+var greetingText = strconv.Itoa(feature.Newest)
 
 // ErrOldRelease is in the error when the other node is too old for a cluster with this one.
-var ErrOldRelease = errors.New("it runs a release before 0.4.0, which cannot be in a cluster with this one: upgrade all members to 0.4.0 first")
+var ErrOldRelease = fmt.Errorf("its release is too old for a cluster with this release: upgrade all members to %s first", feature.FloorRelease)
 
-// oldReleaseText is the refusal that such a member gets.
-const oldReleaseText = "this node runs a release after 0.4.0, which cannot be in a cluster with yours: upgrade all members to 0.4.0 first"
+// oldReleaseText is the refusal that a member gets if it is too old.
+const oldReleaseText = "this node's release is too new for a cluster with yours: upgrade all members to " + feature.FloorRelease + " first"
 
-// release says which protocol another node speaks.
+// IsOldLevel reports whether a member that supports a feature level is too old. 0 stands for an unknown level.
+func IsOldLevel(level uint64) bool { return level > 0 && level < feature.Floor }
+
+// release is what the reply to a greeting shows of another node.
 type release int
 
 const (
-	thisRelease release = iota // or a later one
-	previousRelease
+	recentRelease release = iota
+	unclearRelease
 	oldRelease
 )
+
+// releaseOf returns what a reply shows with which a node has accepted a greeting.
+func releaseOf(reply Reply) release {
+	switch level, _ := strconv.Atoi(reply.Text); {
+	case reply.Value != namingMark:
+		return oldRelease
+	case level < feature.Floor:
+		return unclearRelease
+	}
+	return recentRelease
+}
 
 const (
 	askLevelTimeout = time.Second      // shorter than greetTimeout, for which the first connection may stay silent
@@ -40,65 +55,55 @@ const (
 	findingLasts    = 10 * time.Second // until it asks any member again, and admits a refused one that it no longer reaches
 )
 
-// releases remembers the members that do not run this release.
+// releases remembers which members were too old.
 type releases struct {
 	mu    sync.Mutex // guards found
 	found map[string]finding
 }
 
-// finding is the release that a member had at a time.
+// finding says whether a member was too old at a time.
 type finding struct {
-	release release
-	at      time.Time
+	old bool
+	at  time.Time
 }
 
-func (r *releases) note(member string, found release) {
+func (r *releases) note(member string, old bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if found == thisRelease {
-		delete(r.found, member)
-		return
-	}
 	if r.found == nil {
 		r.found = make(map[string]finding)
 	}
-	r.found[member] = finding{found, time.Now()}
+	r.found[member] = finding{old, time.Now()}
 }
 
 // of returns the last finding about a member. Its age is immense if there is none.
-func (r *releases) of(member string) (found release, age time.Duration) {
+func (r *releases) of(member string) (old bool, age time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f := r.found[member]
-	return f.release, time.Since(f.at)
-}
-
-func (r *releases) isPrevious(member string) bool {
-	found, _ := r.of(member)
-	return found == previousRelease
+	return f.old, time.Since(f.at)
 }
 
 func (r *releases) isOld(member string) bool {
-	found, age := r.of(member)
-	return found == oldRelease && age < findingLasts
+	old, age := r.of(member)
+	return old && age < findingLasts
 }
 
 // noteRelease takes what the reply to a greeting has shown of a member, and returns an error if the member is too old. It
 // then closes the member's other connections.
 func (p *Port) noteRelease(ctx context.Context, m cluster.Member, greeted release) error {
-	found, age := p.releases.of(m.ID)
+	old, age := p.releases.of(m.ID)
 	switch {
-	case greeted != previousRelease:
-		found = greeted
-		p.releases.note(m.ID, found)
-	case age >= findingLasts, found == oldRelease && age >= askOldAfter:
-		found = previousRelease // also without an answer: to refuse a member by mistake does more harm
-		if asked, err := p.askRelease(ctx, m.Addr, askLevelTimeout); err == nil && asked == oldRelease {
-			found = oldRelease
-		}
-		p.releases.note(m.ID, found)
+	case greeted != unclearRelease:
+		old = greeted == oldRelease
+		p.releases.note(m.ID, old)
+	case age >= findingLasts, old && age >= askOldAfter:
+		if asked, err := p.askIsOld(ctx, m.Addr, askLevelTimeout); err == nil {
+			old = asked
+		} // a slow member keeps its last finding, or is admitted: to refuse it by mistake does more harm
+		p.releases.note(m.ID, old)
 	}
-	if found != oldRelease {
+	if !old {
 		return nil
 	}
 	p.closeConnectionsWith(m.ID)
@@ -109,24 +114,21 @@ func (p *Port) noteRelease(ctx context.Context, m cluster.Member, greeted releas
 // CheckRelease returns an error that wraps ErrOldRelease if a node is too old, and another one if it does not answer. It is
 // for a caller that may not know the node's id.
 func (p *Port) CheckRelease(ctx context.Context, m cluster.Member) error {
-	found, err := p.askRelease(ctx, m.Addr, QuickReply)
-	if err == nil && found == oldRelease {
+	old, err := p.askIsOld(ctx, m.Addr, QuickReply)
+	if err == nil && old {
 		return fmt.Errorf("%s: %w", cmp.Or(m.ID, m.Addr), ErrOldRelease)
 	}
 	return err
 }
 
-// releaseRequest asks any node for its release. The port of this release answers it with namingMark. Earlier ones answer
-// with their feature level, except for 0.1.0, which does not know the request.
-var releaseRequest = Request{Kind: RequestLevel, After: namingMark}
+// asksAnyLevel reports whether a request asks whichever node answers for its feature level. The port answers that request
+// itself, even before Start, because two nodes that start may ask each other.
+func asksAnyLevel(r Request) bool {
+	return r.Kind == RequestLevel && r.Cluster == 0 && r.Member.ID == ""
+}
 
-func (p *Port) askRelease(ctx context.Context, addr string, within time.Duration) (release, error) {
-	reply, err := p.Ask(ctx, addr, releaseRequest, within)
-	switch {
-	case err != nil, reply.Value == namingMark:
-		return thisRelease, err
-	case reply.Kind != Done, reply.Value > 0 && reply.Value < previousLevel:
-		return oldRelease, nil
-	}
-	return previousRelease, nil
+// askIsOld asks a node for its feature level. A node of level 1 does not know the request.
+func (p *Port) askIsOld(ctx context.Context, addr string, within time.Duration) (bool, error) {
+	reply, err := p.Ask(ctx, addr, Request{Kind: RequestLevel}, within)
+	return reply.Kind != Done || IsOldLevel(reply.Value), err
 }

@@ -30,13 +30,6 @@ const maxSnapshotMeta = 1 << 20
 
 var errNoSnapshot = errors.New("it sent no snapshot: it does not lead, or cannot write one")
 
-// FetchSnapshot asks whichever node answers at an address for a snapshot.
-//
-// Deprecated: Use SnapshotOf, which checks who answers.
-func (p *Port) FetchSnapshot(ctx context.Context, addr string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	return p.SnapshotOf(ctx, cluster.Member{Addr: addr})
-}
-
 // SnapshotOf asks the leader for a snapshot. The leader writes it first, which takes as long as its data needs. The reader
 // ends with ctx and with the port, and when the leader falls silent.
 func (p *Port) SnapshotOf(ctx context.Context, leader cluster.Member) (*raft.SnapshotMeta, io.ReadCloser, error) {

@@ -3,7 +3,6 @@ package peer
 import (
 	"bufio"
 	"context"
-	"errors"
 	"io"
 	"math"
 	"net"
@@ -27,11 +26,6 @@ type Confirmation struct {
 
 // QueueFull in Confirmation.Forwarded means that the leader reads no forwarding stream, because enough records wait.
 const QueueFull = math.MaxUint64
-
-// ErrNoReportStreams was returned for a leader of release 0.2.0.
-//
-// Deprecated: Such a leader gives ErrOldRelease.
-var ErrNoReportStreams = errors.New("the leader has a release without report streams")
 
 // ReportStream is the follower's end of a report stream. One goroutine at a time may use it.
 type ReportStream struct {

@@ -26,20 +26,17 @@ const requestVersion = 2
 // RequestKind says what a node asks for. The numbers are part of the protocol.
 type RequestKind byte
 
-// The kinds of requests.
+// The kinds of requests. 6, 7 and 12 were in use, and stay free.
 const (
-	RequestJoin     RequestKind = 1 // add the sender as an observer; the value of the reply is the cluster's id
-	RequestAdd      RequestKind = 2 // add an observer, or change the address of a member; value: index of the new member list
-	RequestPromote  RequestKind = 3 // give an observer a vote; value: index of the new member list
-	RequestRemove   RequestKind = 4 // remove a member; value: index of the new member list
-	RequestProgress RequestKind = 5 // value: the last index of the log of the node with this id, or of any node without an id
-	RequestSpaceLow RequestKind = 6 // release 0.4.0 sends this or the next for the sake of older members; value: 0
-	RequestSpaceOK  RequestKind = 7
+	RequestJoin     RequestKind = 1  // add the sender as an observer; the value of the reply is the cluster's id
+	RequestAdd      RequestKind = 2  // add an observer, or change the address of a member; value: index of the new member list
+	RequestPromote  RequestKind = 3  // give an observer a vote; value: index of the new member list
+	RequestRemove   RequestKind = 4  // remove a member; value: index of the new member list
+	RequestProgress RequestKind = 5  // value: the last index of the log of the node with this id, or of any node without an id
 	RequestIsMember RequestKind = 8  // value: 1 and the member's address as text, or 0
 	RequestRejoin   RequestKind = 9  // make the sender, which lost its data, an observer; value: the term; text: index of the member list
 	RequestHasData  RequestKind = 10 // value: 1 if the node with this id has a log or has voted, else 0
 	RequestLevel    RequestKind = 11 // value: the feature level of the node with this id
-	RequestAsk      RequestKind = 12 // the address is a question in its old form, see calls_previous.go; text: the answer
 	RequestState    RequestKind = 13 // value: as for RequestProgress; text: where the node serves clients, or ! and why it applies nothing
 	RequestStops    RequestKind = 14 // the sender is stopped on purpose
 	RequestStarted  RequestKind = 15 // the sender has started
@@ -50,8 +47,8 @@ const (
 	RequestStanding RequestKind = 30 // a node without data asks for the cluster's id; see membership/standing.go
 	RequestLogEnd   RequestKind = 31 // value: the index of the node's last entry; text: its term, and whether the node leads
 
-	RequestCharter RequestKind = 40 // a restored node asks for its founders; see membership/rollcall.go. Not up to 0.4.0
-	RequestRetired RequestKind = 45 // text: the clusters that rescues have retired; see ../retirement.go. Not up to 0.6.0
+	RequestCharter RequestKind = 40 // a restored node asks for its founders; see membership/rollcall.go
+	RequestRetired RequestKind = 45 // text: the clusters that rescues have retired; see ../retirement.go
 )
 
 // Request is a question to another node.

@@ -71,12 +71,12 @@ func TestBytesOfTheAnsweringNode(t *testing.T) {
 
 // Both releases must use the same numbers.
 func TestNumbersOfRequestsAndReplies(t *testing.T) {
-	for i, kind := range []RequestKind{
-		RequestJoin, RequestAdd, RequestPromote, RequestRemove, RequestProgress, RequestSpaceLow, RequestSpaceOK, RequestIsMember,
-		RequestRejoin, RequestHasData,
+	for number, kind := range map[int]RequestKind{
+		1: RequestJoin, 2: RequestAdd, 3: RequestPromote, 4: RequestRemove, 5: RequestProgress, 8: RequestIsMember,
+		9: RequestRejoin, 10: RequestHasData, 11: RequestLevel,
 	} {
-		if int(kind) != i+1 {
-			t.Errorf("request number %d in release 6535163 is now %d", i+1, kind)
+		if int(kind) != number {
+			t.Errorf("request number %d is now %d", number, kind)
 		}
 	}
 	if Done != 1 || Refused != 2 || NotLeader != 3 {
