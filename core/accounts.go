@@ -15,10 +15,8 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/control"
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
-	"github.com/grove-coordination/grove/core/internal/poll"
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/session"
@@ -107,10 +105,10 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 			e.use.AddRates(result.Reply.Spaces)
 		} else {
 			caller = s.Accounts.Caller(by.Identities)
-			followRoles = request.Do == access.AddStream && narrowsStreams(e.cfg, s.Level)
+			followRoles = request.Do == access.AddStream && e.cfg.AccountStreams == "spaces"
 			dependents = accounts.DependentsOf(s.Accounts, by.Identities, request)
 			refusal = s.Accounts.Authorize(by.Identities, &caller, request)
-			refusal = cmp.Or(refusal, accounts.CheckServiceLevel(s.Level, request), e.checkServiceName(request),
+			refusal = cmp.Or(refusal, e.checkServiceName(request),
 				checkAddStream(e.cfg, s, by.Identities, request),
 				accounts.CheckGivingWay(s.Accounts, by.Identities, request, time.Now().UnixMilli(), givesStreamsToAll(e.cfg, s)),
 				checkStreamMemory(accounts.StreamsAfter(s.Accounts, &caller, request), streamsOfUser(e.cfg, s, memory), memory))
@@ -218,8 +216,6 @@ func (e *accountEditor) propose(ctx context.Context, by sdk.Operator, who []sdk.
 	switch {
 	case notServing != nil:
 		return failed(sdk.CodeConnectionLoss, "%v", notServing)
-	case !e.store.Level().Has(feature.Accounts):
-		return failed(sdk.CodeUnimplemented, "accounts need feature level %d, which 'grove member upgrade' turns on", feature.Accounts)
 	case len(record.Access) > maxChange:
 		return failed(sdk.CodeBadArguments, "the request has %d bytes, and the limit is %d", len(record.Access), maxChange)
 	}
@@ -450,8 +446,7 @@ type firstAdminAdder struct {
 	control *control.Controller
 	logger  *slog.Logger
 
-	turn  chan struct{} // has capacity one, and holds a token while a goroutine adds the account
-	waits sync.Once     // for the line about the feature level
+	turn chan struct{} // has capacity one, and holds a token while a goroutine adds the account
 }
 
 // ensure returns nil if the cluster has had an account, or cannot have one yet. A nil firstAdminAdder does nothing.
@@ -466,18 +461,8 @@ func (f *firstAdminAdder) ensure(ctx context.Context) error {
 		return ctx.Err()
 	}
 	f.log.CatchUp(true)
-	hasLevel := func() bool { return f.store.Level().Has(feature.Accounts) }
-	switch {
-	case !f.isDue():
+	if !f.isDue() {
 		return nil
-	case hasLevel():
-	case !feature.Level(f.log.FoundingLevel()).Has(feature.Accounts):
-		f.waits.Do(func() {
-			f.logger.Info("auth.first_admin waits for 'grove member upgrade'", "level", int(feature.Accounts))
-		})
-		return nil
-	case !poll.Until(ctx, firstLevelTimeout, hasLevel):
-		return fmt.Errorf("%w: the new cluster has no feature level yet", sdk.ErrNotServing)
 	}
 	return f.add(ctx)
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"sync"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
@@ -36,7 +35,7 @@ type comparer struct {
 
 // compare asks for a comparison, on the leader.
 func (c *comparer) compare() {
-	if term := c.leadership.OwnTerm(); term != 0 && c.store.Level().Has(feature.Digests) && len(c.store.Members()) > 1 {
+	if term := c.leadership.OwnTerm(); term != 0 && len(c.store.Members()) > 1 {
 		_ = c.proposer.TryInTerm(term, txn.Txn{Kind: txn.Compare}) // if it is lost, the next one does
 	}
 }

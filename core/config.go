@@ -116,7 +116,7 @@ type Config struct {
 	Logins sdk.LoginGuard
 
 	// FirstAdmin gets an account with the role admin before this node opens a session, unless the cluster has ever had an
-	// account. Below feature level 4 the node waits. Nil: there is none.
+	// account. Nil: there is none.
 	FirstAdmin *FirstAdmin
 
 	// CloseRoot makes "/" private, and /grove and /zookeeper read-only, before this node opens a session, unless the ACL of "/"

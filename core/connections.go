@@ -10,7 +10,6 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/contention"
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
@@ -445,7 +444,7 @@ func (c *claims) credentials(id int64, who []sdk.Identity) (earlier, next string
 		earlier = pending.credential
 	}
 	user := access.UserOf(who)
-	if next == "" && user != "" && !sdk.IsSuper(who) && state.Level.Has(feature.UserLimits) {
+	if next == "" && user != "" && !sdk.IsSuper(who) {
 		next = accounts.BareName(user)
 	}
 	return earlier, next, (next != "" || isLoginWithoutAccount(who, earlier)) && accounts.TakesOver(next, earlier)
@@ -464,7 +463,7 @@ func (c *claims) check(id int64, who []sdk.Identity) error {
 func (c *claims) note(id int64, who []sdk.Identity, limit int64) {
 	state := c.connections.state
 	registration := state.Sessions.Get(id)
-	if registration == nil || !state.Level.Has(feature.Holdings) {
+	if registration == nil {
 		return
 	}
 	if state.HasLoginDeadline(id) {
@@ -474,7 +473,7 @@ func (c *claims) note(id int64, who []sdk.Identity, limit int64) {
 	last, _ := state.Holdings.LoginOf(id)
 	user := accounts.UserOfCredential(credential)
 	next := claim{credential: credential, epoch: registration.Epoch, adds: user != "" && user != accounts.UserOfCredential(last.Credential)}
-	if next.adds && !sdk.IsSuper(who) && state.Level.Has(feature.UserLimits) {
+	if next.adds && !sdk.IsSuper(who) {
 		next.limit = limit
 	}
 	earlier, waits := c.pending[id]
@@ -528,17 +527,6 @@ func (c *claims) applied(id int64) {
 func isLoginWithoutAccount(who []sdk.Identity, last string) bool {
 	bySASL := slices.ContainsFunc(who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSASL })
 	return bySASL || sdk.IsSuper(who) && !accounts.IsSecret(last)
-}
-
-// noteAll claims the sessions whose clients have logged in at a lower feature level, also beyond the limit. The caller
-// holds the state.
-func (c *claims) noteAll() {
-	for id, served := range c.connections.served {
-		who := served.Identities()
-		c.mu.Lock()
-		c.note(id, who, 0)
-		c.mu.Unlock()
-	}
 }
 
 // isSettled reports whether a record of the claim would change nothing of importance.

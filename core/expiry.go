@@ -8,7 +8,6 @@ import (
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/capacity"
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/grace"
 	"github.com/grove-coordination/grove/core/internal/store"
@@ -198,7 +197,7 @@ func (s *sweeper) sweep() {
 // clock back by much. Only nodes with a time to live need it.
 func (s *sweeper) keepSteady(term uint64) {
 	due := store.Get(s.store, func(state *fsm.State) bool {
-		return state.Level.Has(feature.SteadyClock) && state.Tree.Leases() > timedByLeader(state) && s.store.SteadyNow()-state.Steady >= s.interval.Milliseconds()
+		return state.Tree.Leases() > timedByLeader(state) && s.store.SteadyNow()-state.Steady >= s.interval.Milliseconds()
 	})
 	if due {
 		_ = s.proposer.TryInTerm(term, txn.Txn{Kind: txn.Continue}) // if it is lost, the next sweep tries again
@@ -227,10 +226,8 @@ func (s *sweeper) sweepSoon() {
 
 // timedByLeader returns the number of leases that the sweeper leaves to package leasetime.
 func timedByLeader(state *fsm.State) int {
-	if stat, _ := state.Tree.Stat(sdk.LeasesRoot); state.Level.Has(feature.LeaderLeases) {
-		return int(stat.NumChildren)
-	}
-	return 0
+	stat, _ := state.Tree.Stat(sdk.LeasesRoot)
+	return int(stat.NumChildren)
 }
 
 // noteLead records when the server first saw itself lead in a term.
@@ -251,7 +248,7 @@ func (s *sweeper) beginRound(term uint64) {
 	s.sweepOn(s.now())
 }
 
-// now is the steady time of now, which is the wall clock's at feature level 1.
+// now is the steady time of now, or the wall clock's time if the state has no steady clock yet.
 func (s *sweeper) now() int64 {
 	if now := s.store.SteadyNow(); now > 0 {
 		return now
@@ -357,7 +354,7 @@ type trimmer struct {
 // trim proposes Trim records if the history has too many or too old entries, or its ceiling is out of date.
 func (t *trimmer) trim() {
 	term := t.leadership.OwnTerm()
-	if term == 0 || !t.store.Level().Has(feature.HistoryRoom) || t.store.Migration().Follows() {
+	if term == 0 || t.store.Migration().Follows() {
 		return
 	}
 	record, count, bytes := txn.Txn{Kind: txn.Trim}, 0, t.gate.State().Capacity

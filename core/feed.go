@@ -527,11 +527,6 @@ func givesStreamsToAll(cfg *Config, s *fsm.State) bool {
 	return cfg.AccountStreams == "true" || cfg.AccountStreams == "spaces"
 }
 
-// narrowsStreams reports whether a new stream gets the paths of its user's roles instead of the root.
-func narrowsStreams(cfg *Config, level feature.Level) bool {
-	return cfg.AccountStreams == "spaces" && level.Has(feature.SpaceStreams)
-}
-
 // givesStreamTo reports whether a client gets a stream on demand. A service account never uses the shared stream.
 func givesStreamTo(cfg *Config, s *fsm.State, who []sdk.Identity) bool {
 	return givesStreamsToAll(cfg, s) || accounts.IsService(who)

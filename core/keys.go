@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/core/internal/keywait"
@@ -80,7 +79,7 @@ func (r *keyReader) status(root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	}
 	status := view.Status()
 	status.Floor, status.HistoryBytes = r.revisions.Status(root, status.Revision)
-	status.Zxid, status.Evaluates, status.Accounts = state.Zxid, state.Level.Has(feature.Keys), state.Accounts.Version()
+	status.Zxid, status.Evaluates, status.Accounts = state.Zxid, true, state.Accounts.Version()
 	status.FeatureLevel = int(state.Level)
 	return status, nil
 }

@@ -392,22 +392,6 @@ func TestPlainPutsOnOneKeyAllSucceedUnderARule(t *testing.T) {
 	})
 }
 
-func TestBelowLevel4KeysCanOnlyBeRead(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1"})
-		c := openKeys(t, n)
-		n.store.Update(func(m *fsm.Machine) { m.Level = 3 }) // as after an upgrade
-		c.must(create("/etcd/a", "v"))
-		r, err := n.ReadKeys(t.Context(), etcd, 0, onKeys(getKeys(oneKey("/a"))).Keys)
-		if s, _ := n.KeyStatus(t.Context(), etcd); err != nil || r.Steps[0].Count != 1 || s.Evaluates {
-			t.Errorf("the read gives %+v, %v, and the status is %+v", r, err, s)
-		}
-		if m := c.ask(onKeys(putKey("/a", "w"))); m.Code != sdk.CodeUnimplemented {
-			t.Errorf("the transaction: %v", m.Code)
-		}
-	})
-}
-
 // openShop has the keys of a space that Ruby owns, public keys around them, and a key that an ACL hides from everybody.
 func openShop(t *testing.T) *teams {
 	w := openTeams(t)
@@ -655,7 +639,7 @@ func TestRolesOpenPrivateKeysAtLevel6AndOnlyInSpaces(t *testing.T) {
 			m.Level = 5
 			accounts.SetLevel(m.Accounts, m.Level)
 		})
-		expect(keyInSpace, sdk.CodeNoAuth, "grove member upgrade")
+		expect(keyInSpace, sdk.CodeNoAuth, "")
 		w.node.store.Update(func(m *fsm.Machine) {
 			err := m.Apply(&batch.Entry{Time: m.Time, Term: m.Term}, []txn.Txn{{Kind: txn.Raise, Level: 6}})
 			if err != nil {

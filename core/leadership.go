@@ -302,9 +302,6 @@ func (n *Node) requestLeader(ctx context.Context, to string) error {
 		return n.moveLeader(ctx, to)
 	}
 	_, err := n.log.Call(ctx, leader, question.MoveLeader, []byte(to))
-	if errors.Is(err, question.ErrUnknown) {
-		return fmt.Errorf("the leader %s runs an older release: restart it to transfer the leadership", leader)
-	}
 	if err != nil {
 		return err
 	}
@@ -329,7 +326,7 @@ func (n *Node) checkSuccessor(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.scale().Of(2*successorSyncTime))
 	defer cancel()
 	lag, err := n.log.Call(ctx, id, question.Lag, nil)
-	if err != nil && !errors.Is(err, question.ErrUnknown) { // HandOverTo checks a member of an older release
+	if err != nil {
 		return fmt.Errorf("%s does not answer: %w", id, err)
 	}
 	if len(lag) > 0 {

@@ -11,7 +11,6 @@ import (
 	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/core/internal/capacity"
 	"github.com/grove-coordination/grove/core/internal/compound"
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/scheduler"
@@ -277,7 +276,7 @@ type reserver struct {
 // update proposes a Reserve record if the last one is out of date.
 func (r *reserver) update() {
 	term := r.leadership.OwnTerm()
-	if term == 0 || !r.store.Level().Has(feature.OwnedStorage) {
+	if term == 0 {
 		return
 	}
 	record, memory, outdated := txn.Txn{Kind: txn.Reserve}, r.gate.State().Capacity, false
@@ -303,10 +302,8 @@ func storageUses(n *Node) (uses []usage.Use) {
 			uses = append(uses, stored(meter, space.Name, space.Path),
 				usage.Use{Resource: usage.Nodes, Space: space.Name, Amount: nodes, Limit: space.MaxNodes},
 				usage.Use{Resource: usage.NodeBytes, Space: space.Name, Amount: bytes, Limit: space.MaxBytes})
-			if s.Level.Has(feature.OwnedStorage) {
-				kept := history.BytesOf(meter.History, space.Path)
-				uses = append(uses, usage.Use{Resource: usage.HistoryBytes, Space: space.Name, Amount: kept, Limit: space.MaxBytes})
-			}
+			kept := history.BytesOf(meter.History, space.Path)
+			uses = append(uses, usage.Use{Resource: usage.HistoryBytes, Space: space.Name, Amount: kept, Limit: space.MaxBytes})
 		}
 		if meter.Reserve.Capacity > 0 {
 			uses = append(uses, stored(meter, "", storage.Outside))

@@ -12,9 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
@@ -365,7 +362,7 @@ func TestManyWatchesOfAClosedConnection(t *testing.T) {
 	})
 }
 
-// The limit of requests is 64 MiB, but the server has little memory, and then the feature level of release 0.3.0.
+// The limit of requests is 64 MiB, but the server has little memory.
 func TestGateRefusesWhatTheClusterCannotTake(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := openNode(t, Config{ID: "n1", MaxData: 64 << 20, ClientMemory: 1 << 30, Memory: func(int64) MemoryBudget {
@@ -385,14 +382,7 @@ func TestGateRefusesWhatTheClusterCannotTake(t *testing.T) {
 		if r := c.ask(multiOf(create("/a", long[100:]), create("/b", ""))).Result.Multi; len(r) != 2 || r[0].Code != sdk.CodeBadArguments {
 			t.Errorf("a multi does not fail at its first operation: %+v", r)
 		}
-
-		n.store.Update(func(m *fsm.Machine) { m.Level = feature.Level(feature.LargeRecords) - 1 })
-		n.proposer.adoptLevel(n.store.Level())
-		refuses(create("/a", long[:12<<20]), "more than 12 MiB need feature level 4")
 		c.must(create("/a", long[:10<<20]))
-		if _, err := n.proposer.offer(0, []byte(long), nil); !errors.Is(err, replica.ErrTooLarge) {
-			t.Errorf("a record that release 0.3.0 cannot take: %v", err)
-		}
 	})
 }
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/login"
 	"github.com/grove-coordination/grove/core/internal/store"
@@ -42,8 +41,10 @@ func (n *Node) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, er
 		defer cancel()
 		_ = n.awaitStart(briefly)
 	}
-	if err := n.opener.firstAdmin.ensureFor(ctx, c.User); err != nil {
-		return nil, err
+	if !n.isStarting() {
+		if err := n.opener.firstAdmin.ensureFor(ctx, c.User); err != nil {
+			return nil, err
+		}
 	}
 	who, err := n.logins.checker.LogIn(ctx, c)
 	if errors.Is(err, sdk.ErrWrongLogin) && !n.isRetired() {
@@ -385,7 +386,7 @@ func (r *tokenReporter) report() {
 	r.store.View(func(s *fsm.State) {
 		version = s.Accounts.Version()
 		exist = s.Accounts.Counts().Tokens > 0
-		wanted = s.Level.Has(feature.UserLimits) && s.Accounts.Counts().Tokens >= accounts.ManyTokens
+		wanted = s.Accounts.Counts().Tokens >= accounts.ManyTokens
 	})
 	if time.Since(r.reported) < tokenReportEvery && version < r.version+tokenReportAfter {
 		return

@@ -138,7 +138,6 @@ func (n machine) stateReplaced(why error) {
 	n.door.UpdateFrom(state)
 	n.memory.applied(nil, state.Tree)
 	n.proposer.ForgetPending()
-	n.proposer.adoptLevel(state.Level)
 	n.revisions.AfterBatch(state)
 	n.keys.waits.AfterBatch(state.Tree)
 	n.changes.Adopt(state.Feed)
@@ -195,10 +194,6 @@ func (n machine) Notify(notice fsm.Notice) error {
 		n.chores.lapsed.send()
 	case fsm.ClaimApplied:
 		n.chores.claims.applied(notice.Record.Session)
-	case fsm.LevelRaised:
-		n.proposer.adoptLevel(state.Level)
-		n.chores.claims.noteAll()
-		n.chores.leases.TakeOver(n.leadership.OwnTerm(), state)
 	case fsm.CompareRequested:
 		n.chores.comparer.begin(notice.Index)
 	case fsm.DigestReceived:

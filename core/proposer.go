@@ -10,7 +10,6 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/capacity"
 	"github.com/grove-coordination/grove/core/internal/failover"
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
@@ -25,7 +24,6 @@ type proposer struct {
 	sender *failover.Sender
 	window *capacity.Window // limits the memory of records that are proposed and not applied yet
 	lost   atomic.Uint64    // see sdk.Measures
-	large  atomic.Bool      // the cluster has feature.LargeRecords
 }
 
 func (p *proposer) encode(record *txn.Txn) []byte {
@@ -65,9 +63,6 @@ func (p *proposer) ProposeInTerm(ctx context.Context, term uint64, record []byte
 // offer passes a record to the log unless the window or the log is full, or the leader changes. Then it returns a channel
 // that is closed when the caller should try again.
 func (p *proposer) offer(term uint64, record []byte, abandoned <-chan struct{}) (room <-chan struct{}, err error) {
-	if len(record) > replica.MaxRecord && !p.large.Load() {
-		return nil, fmt.Errorf("%w for a feature level below %d", replica.ErrTooLarge, feature.LargeRecords)
-	}
 	if room := p.window.Enter(record); room != nil {
 		return room, nil
 	}
@@ -92,9 +87,6 @@ func (p *proposer) try(record txn.Txn) error { return p.log.Propose(p.encode(&re
 func (p *proposer) TryInTerm(term uint64, record txn.Txn) error {
 	return p.log.ProposeIn(term, p.encode(&record))
 }
-
-// adoptLevel takes the feature level of the cluster.
-func (p *proposer) adoptLevel(level feature.Level) { p.large.Store(level.Has(feature.LargeRecords)) }
 
 // ForgetPending empties the window, because the records in it may be lost.
 func (p *proposer) ForgetPending() { p.window.Clear() }
@@ -130,7 +122,7 @@ func (a *announcer) announceTerm() {
 }
 
 // announceAddress tells the cluster where clients reach this server. A server without such an address withdraws the one that
-// it announced before: release 0.1.0 announced its listener when none was configured.
+// it announced before.
 func (a *announcer) announceAddress() {
 	if a.leadership.NotServing() == nil && store.Get(a.store, a.addressDiffers) {
 		_ = a.proposer.try(txn.Txn{Kind: txn.Announce, Clients: a.address})
@@ -143,7 +135,7 @@ func (a *announcer) addressDiffers(s *fsm.State) bool {
 	}
 	announced, ok := s.Roster.Announced(a.id)
 	if a.address == "" {
-		return ok && (announced != "" || s.Level.Has(feature.WithdrawnAddress))
+		return ok
 	}
 	return announced != a.address
 }

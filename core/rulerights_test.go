@@ -17,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/history"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/txn"
@@ -372,7 +373,7 @@ func TestARuleSeesOnlyWhatItsAuthorMayRead(t *testing.T) {
 	})
 }
 
-func TestRulesOfTheReleasesKeepTheirRightsAndNewKindsNeedLevel3(t *testing.T) {
+func TestRuleOfLevel2KeepsItsRights(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := openNode(t, Config{ID: "n1", Engine: judge(growing)})
 		awaitLevel(t, n)
@@ -381,20 +382,7 @@ func TestRulesOfTheReleasesKeepTheirRightsAndNewKindsNeedLevel3(t *testing.T) {
 		alice.must(sdk.Op{Kind: sdk.OpCreate, Path: "/n", Data: []byte("1"), ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}}})
 		stranger := openClient(t, n, sdk.Login{})
 		stranger.enforce("/n", "old")
-		const rule = `{"cel": "true", "paths": ["/other"]}`
-		if refusal := stranger.putRule("r", rule).Result.Refusal; refusal == nil || !strings.Contains(refusal.Reason, "needs feature level 3") {
-			t.Errorf("at level 2: %v", refusal)
-		}
-		n.store.Update(func(m *fsm.Machine) { m.Level = 3 })
-		if m := stranger.putRule("r", rule); m.Code != sdk.OK {
-			t.Errorf("at level 3: %v", m.Result.Refusal)
-		}
-		for _, key := range []string{"strict", "ratchet"} {
-			refusal := stranger.putRule("s", `{"schema": false, "paths": ["/other"], "`+key+`": true}`).Result.Refusal
-			if refusal == nil || !strings.Contains(refusal.Reason, "needs feature level 4 for the key "+key) {
-				t.Errorf("%s at level 3: %v", key, refusal)
-			}
-		}
+		n.store.Update(func(m *fsm.Machine) { m.Level = feature.Floor })
 		alice.must(set("/n", "2"))
 	})
 }

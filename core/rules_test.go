@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -202,26 +201,6 @@ func TestAReasonDoesNotQuoteAKeptValueToWhoeverMayOnlyWrite(t *testing.T) {
 	})
 }
 
-func TestNewExpressionsNeedLevel4(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1"})
-		awaitLevel(t, n)
-		n.store.Update(func(m *fsm.Machine) { m.Level = 3 }) // as after an upgrade
-		c := openClient(t, n, sdk.Login{})
-		c.putRule("r", `{"paths": ["/a"], "cel": "new > 0"}`)
-		for keys, reason := range map[string]string{
-			`"cel": "new > 1"`: "", `"cel": "nwe > 1"`: "undeclared",
-			`"checks": [{"cel": "new > 0"}]`: admit.NeedsLevel, `"cel": "new > params", "params": "/p"`: admit.NeedsLevel,
-			`"cel": "new > 1", "checks": []`: admit.NeedsLevel, `"cel": "new > 1", "params": ""`: admit.NeedsLevel,
-			`"cel": "new > 1", "defaults": false`: admit.NeedsLevel, `"cel": "new > 1", "ratchet": null`: admit.NeedsLevel,
-			`"cel": "new > 1", "strict": false`: admit.NeedsLevel, `"cel": "new > 1", "before": {"strict": true}`: "",
-			`"cel": "new.sum() > 0"`: admit.NeedsLevel, `"cel": "after.has('/b')"`: admit.NeedsLevel,
-		} {
-			c.expectReason(set(admit.RulesRoot+"/r", `{"paths": ["/a"], `+keys+`}`), reason)
-		}
-	})
-}
-
 // portRule returns a rule that fills in the port, with more keys.
 func portRule(pattern, more string) string {
 	return `{"paths":["` + pattern + `"],"defaults":true,"schema":{"required":["port"],"properties":{"port":{"default":80}}}` + more + `}`
@@ -407,22 +386,15 @@ type importing struct {
 func (i importing) Load(context.Context, sdk.Module) (sdk.Validator, error) { return i, nil }
 func (i importing) Imports(name string) bool                                { return name == *i.name }
 
-func TestWarningsDefaultsAndTheirImportsNeedLevel4(t *testing.T) {
+func TestImportsOfAModuleMustFitItsRule(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		imported := "get"
 		n := openNode(t, Config{ID: "n1", Engine: importing{judge(growing), &imported}})
-		awaitLevel(t, n)
-		n.store.Update(func(m *fsm.Machine) { m.Level = 3 })
 		c := openClient(t, n, sdk.Login{})
 		c.enforce("/n", "old")
 		const path = admit.RulesRoot + "/judge"
 		module := string(c.must(get(path)).Result.Data)
-		c.isRefusedWith(set(path, portRule("/n", "")), "needs feature level 4")
-		c.isRefusedWith(set(path, `{"mode":"warn",`+module[1:]), "needs feature level 4")
-		for _, imported = range []string{"warn", "params", "get_after", "children_after", "fill"} {
-			c.isRefusedWith(set(path, module), "needs feature level 4, because its module calls "+imported)
-		}
-		n.store.Update(func(m *fsm.Machine) { m.Level = 4 })
+		imported = "fill"
 		c.isRefusedWith(set(path, module), "add --defaults")
 		imported = "warn"
 		c.isRefusedWith(set(path, `{"defaults":true,`+module[1:]), "never calls fill")
@@ -590,20 +562,6 @@ func TestARuleSkipsThePathsThatItExcludes(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestExclusionsNeedLevel7(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1"})
-		awaitLevel(t, n)
-		n.store.Update(func(m *fsm.Machine) { m.Level = 6 }) // as after an upgrade
-		c := openClient(t, n, sdk.Login{})
-		c.putRule("r", `{"paths": ["/a/*"], "cel": "new > 0"}`)
-		for _, value := range []string{`["/a/lock"]`, "[]", "null"} {
-			rule := `{"paths": ["/a/*"], "cel": "new > 0", "exclude": ` + value + "}"
-			c.expectReason(set(fsm.RulesRoot+"/r", rule), "needs feature level 7 for the key exclude")
-		}
-	})
 }
 
 const (

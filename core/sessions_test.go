@@ -520,26 +520,6 @@ func TestUpgradeLimitsTheLeasesOnlyOfThoseWhoHadAnAccount(t *testing.T) {
 	})
 }
 
-func TestSessionsWithoutAnAccountReturnBelowLevel6(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1", MaxUserSessions: 100_000, ClientMemory: 16 << 20})
-		withTeam(t, n)
-		n.store.Update(func(m *fsm.Machine) { m.Level = 5 })
-		login := loginBy("x509", "CN=fleet")
-		away := openClient(t, n, login)
-		_ = away.Close() // its session stays
-		for range 512 {
-			openClient(t, n, login)
-		}
-		_, err := n.Open(within(t), login)
-		if !errors.Is(err, sdk.CodeQuotaExceeded) {
-			t.Errorf("one more session: %v", err)
-		}
-		login.SessionID, login.Password = away.Info().ID, resumeOf(away).Password
-		openClient(t, n, login).must(get("/"))
-	})
-}
-
 // stalledLog counts the records that it takes, and commits none.
 type stalledLog struct {
 	healthyLog

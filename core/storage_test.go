@@ -461,19 +461,6 @@ func TestReadOnlyQuotaWithoutSuperuser(t *testing.T) {
 	}
 }
 
-func TestTotalNeedsItsLevel(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1"})
-		awaitLevel(t, n)
-		c := openClient(t, n, sdk.Login{})
-		n.store.Update(func(m *fsm.Machine) { m.Level = 3 })
-		c.setQuota("byteHardLimit=3")
-		if r := c.ask(set(teamLimits, "totalHardLimit=9")).Result.Refusal; r == nil || !strings.Contains(r.Reason, "needs feature level 4") {
-			t.Errorf("the refusal is %v", r)
-		}
-	})
-}
-
 // A team that deletes its nodes again stays within its quota. Their names and ACLs must not pile up in the history.
 func TestHistoryCountsNamesAndACLs(t *testing.T) {
 	long := strings.Repeat("n", 5000)

@@ -198,8 +198,6 @@ func askMembers[T any](ctx context.Context, l denialLister, name question.Name, 
 	for i, id := range ids {
 		var answer T
 		switch err := cmp.Or(errs[i], json.Unmarshal(bodies[i], &answer)); {
-		case errors.Is(err, question.ErrUnknown):
-			missing[id] = "the member runs an earlier release"
 		case err != nil:
 			missing[id] = err.Error()
 		default:

@@ -124,47 +124,15 @@ func TestLateWithdrawalOfAWaiterLeavesTheWinner(t *testing.T) {
 	})
 }
 
-// At level 5, the level rises after the member has decided to delete the key.
 func TestLateWithdrawalInItsTurnLeavesTheWinner(t *testing.T) {
-	for _, level := range []int32{5, 6} {
-		runLockStory(t, func(s *lockStory) {
-			s.member.level.Store(level)
-			s.sendBenAway()
-			time.Sleep(5900 * time.Millisecond)
-			s.member.lags.Store(true)
-			time.Sleep(time.Second)
-			expect(s, "the member has stalled", s.member.lags.Load(), false)
-			s.take(s.ben)
-			expect(s, fmt.Sprint("ben's place at level ", level), s.place(s.ben), 3)
-		})
-	}
-}
-
-// A failed request at a member of 0.5.0 deletes its key unless another request has written it.
-func TestRepetitionBelowLevel6WritesItsKeyAndNotTheRoot(t *testing.T) {
 	runLockStory(t, func(s *lockStory) {
-		s.member.level.Store(5)
-		root := func() string { return string(must(s.member.KeyStatus(s.Context(), "/etcd")).Data) }
-		before := root()
-		s.hold(s.slow, s.ann)
-		s.hold(s.slow, s.ann)
-		expect(s, "the keys", s.fast.all(0), string(lockKey(s.ann))+"=@2/3/2*")
-		expect(s, "the root", root(), before)
-	})
-}
-
-func TestRepetitionBelowLevel6NeedsNoMorePermissions(t *testing.T) {
-	withShared(t, func(t *testing.T, s shared) {
-		s.manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/etcd/team"})
-		worker := s.user("worker", "/etcd/team", sdk.PermCreate|sdk.PermRead)
-		member := &stallingMember{Node: s.node}
-		member.level.Store(5)
-		locks := v3lockpb.NewLockClient(serve(t, member, nil).conn)
-		must(s.LeaseGrant(worker, &pb.LeaseGrantRequest{ID: 1, TTL: 600}))
-		for i := range 2 {
-			_, err := locks.Lock(worker, &v3lockpb.LockRequest{Name: []byte("/team/l"), Lease: 1})
-			expect(t, fmt.Sprint("request ", i+1), err, nil)
-		}
+		s.sendBenAway()
+		time.Sleep(5900 * time.Millisecond)
+		s.member.lags.Store(true)
+		time.Sleep(time.Second)
+		expect(s, "the member has stalled", s.member.lags.Load(), false)
+		s.take(s.ben)
+		expect(s, "ben's place", s.place(s.ben), 3)
 	})
 }
 

@@ -3,24 +3,24 @@
 package etcd_test
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 func TestARangeBelowVeryManyKeysCanBeDeleted(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, at level) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
 		if testing.Short() {
 			t.Skip("it writes 66,000 keys")
 		}
 		node := openNode(t)
 		session := openSession(t, node)
-		serve(t, at.host(node), nil).stop()
+		serve(t, node, nil).stop()
 		for batch := range sdk.MaxTransactionNodes/1000 + 1 {
 			multi := sdk.Op{Kind: sdk.OpMulti}
 			for i := range 1000 {
@@ -28,10 +28,10 @@ func TestARangeBelowVeryManyKeysCanBeDeleted(t *testing.T) {
 			}
 			must(session.Do(t.Context(), multi))
 		}
-		f := serve(t, at.host(node), nil)
+		f := serve(t, node, nil)
 		expect(t, "deleted keys", must(f.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("/7-99"), RangeEnd: []byte("/7-9:")})).Deleted, 11)
 		all, err := f.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: allKeys, RangeEnd: allKeys})
-		expect(t, "too many at once", errors.Is(err, rpctypes.ErrGRPCRequestTooLarge), at == 3)
-		expect(t, "all are deleted", all.GetDeleted() == 66_000-11, at == 4)
+		expect(t, "the error", err, nil)
+		expect(t, "all are deleted", all.GetDeleted(), int64(66_000-11))
 	})
 }

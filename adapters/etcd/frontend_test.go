@@ -32,9 +32,10 @@ func putOp(key, value string) *pb.RequestOp {
 }
 
 func TestNoIncrementIsLostBetweenMembers(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, at level) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
 		node := openNode(t)
-		frontends := []*frontend{serve(t, at.host(node), nil), serve(t, at.host(node), nil)}
+		frontends := []*frontend{serve(t, node, nil), serve(t, node, nil)}
 		frontends[0].put("/n", "0", 0)
 		var clients sync.WaitGroup
 		for i := range 8 {
@@ -90,9 +91,10 @@ func TestSeveralWritesOfAZooKeeperClientToOneKeyAreOneEvent(t *testing.T) {
 }
 
 func TestDeletedKeysLeaveNoNodes(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, at level) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
 		node := openNode(t)
-		f := serve(t, at.host(node), nil)
+		f := serve(t, node, nil)
 		for _, key := range []string{"/1", "/1/status", "/2", "/2/status"} {
 			f.put(key, "", 0)
 		}
@@ -114,9 +116,10 @@ func installRule(t *testing.T, node *core.Node, kind string) {
 }
 
 func TestTheLoserOfARaceIsNotJudgedForItsWrite(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, at level) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
 		node := openNode(t)
-		f := serve(t, at.host(node), nil)
+		f := serve(t, node, nil)
 		installRule(t, node, "set")
 		for round := range 10 {
 			var clients sync.WaitGroup
@@ -135,10 +138,11 @@ func TestTheLoserOfARaceIsNotJudgedForItsWrite(t *testing.T) {
 }
 
 func TestRulesSeeTheDeleteOfAKeyWithChildrenAsADelete(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, at level) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
 		for kind, want := range map[string]string{"set": "", "delete": "refused by r: /etcd/a: no delete"} {
 			node := openNode(t)
-			f := serve(t, at.host(node), nil)
+			f := serve(t, node, nil)
 			f.put("/a", "", 0)
 			installRule(t, node, kind)
 			remove := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: []byte("/a")}}}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // model is etcd at its simplest: all keys of every revision.
@@ -155,9 +156,10 @@ func (s script) op(depth int) *pb.RequestOp {
 func TestRandomTransactionsBehaveAsInEtcd(t *testing.T) {
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			atEachLevel(t, func(t *testing.T, at level) {
+			t.Parallel()
+			simtest.Run(t, func(t *testing.T) {
 				node := openNode(t)
-				frontends, other := []*frontend{serve(t, at.host(node), nil), serve(t, node, nil)}, openSession(t, node)
+				frontends, other := []*frontend{serve(t, node, nil), serve(t, node, nil)}, openSession(t, node)
 				m := &model{states: []map[string]*mvccpb.KeyValue{nil, {}}}
 				s, live := script{rand.New(rand.NewPCG(seed, 0)), m, frontends[0].grant()}, frontends[1].watch(0)
 				for range 300 {

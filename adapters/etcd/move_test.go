@@ -400,27 +400,3 @@ func TestACopyChecksWhatHasArrived(t *testing.T) {
 		})
 	}
 }
-
-// Release 0.4.0 has neither notes nor holds.
-func TestACopyToAnEarlierReleaseRenewsItsLeases(t *testing.T) {
-	t.Parallel()
-	simtest.Run(t, func(t *testing.T) {
-		from, to := serve(t, openNode(t), nil), serve(t, openNode(t), nil)
-		lease := from.grantFor(5)
-		from.put("/lock", "", lease)
-		old := &tapped{ClientConnInterface: to.conn, tap: func(method string, _ any) error {
-			if strings.Contains(method, "CopyTarget") {
-				return status.Error(codes.Unimplemented, "unknown service")
-			}
-			return nil
-		}}
-		_, err := etcd.CopyWithOptions(t.Context(), from.conn, old, etcd.CopyOptions{Fence: true})
-		expect(t, "a fence", fmt.Sprint(err), "the fence needs feature level 5: once all of Grove's members support it, run 'grove member upgrade'")
-		stop := make(chan struct{})
-		go func() {
-			defer close(stop)
-			from.renewFor(30, lease)
-		}()
-		expect(t, "the result", must(etcd.Copy(t.Context(), from.conn, old, stop, nil)), etcd.Copied{Keys: 1, Leases: 1, Revision: 2})
-	})
-}

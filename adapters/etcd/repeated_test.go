@@ -24,15 +24,11 @@ type stallingMember struct {
 	stalls atomic.Bool
 	frozen atomic.Bool // its next status takes two seconds, as if the process stood still
 	outage sdk.OutageSignal
-	level  atomic.Int32 // the feature level that it reports, unless 0
-	lags   atomic.Bool  // it stands still for five seconds after it has next read the root
+	lags   atomic.Bool // it stands still for five seconds after it has next read the root
 }
 
 func (m *stallingMember) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	status, err := m.Node.KeyStatus(ctx, root)
-	if m.level.Load() != 0 {
-		status.FeatureLevel = int(m.level.Load())
-	}
 	if m.lags.Swap(false) {
 		time.Sleep(5 * time.Second)
 	}
@@ -247,18 +243,6 @@ func TestLockLeavesAKeyThatResemblesAHold(t *testing.T) {
 		s.unlock(s.fast, s.ben)
 		s.unlock(s.fast, s.ann)
 		expect(s, "the keys", s.fast.all(0), other+"=v@3/3/1")
-	})
-}
-
-// A member of 0.4.0 knows only the key NAME/LEASE, and wins with it without a claim.
-func TestLocksBeforeTheUpgrade(t *testing.T) {
-	runLockStory(t, func(s *lockStory) {
-		s.member.level.Store(4)
-		expect(s, "ann's key at a member that lags", string(s.hold(s.slow, s.ann).Key), string(s.hold(s.fast, s.ann).Key))
-		s.lock(s.slow, s.ben)
-		s.slow.stop()
-		s.unlock(s.fast, s.ann)
-		expect(s, "ben's key", string(s.hold(s.fast, s.ben).Key), string(lockKey(s.ben)))
 	})
 }
 

@@ -2,8 +2,6 @@ package http_test
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/http"
@@ -47,26 +45,4 @@ func (h tampering) Open(ctx context.Context, login sdk.Login) (sdk.Session, erro
 func (s tampered) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	s.before(op)
 	return s.Session.Submit(context.WithoutCancel(ctx), cookie, op)
-}
-
-func TestNewRequestsBelowLevel3NameTheUpgrade(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		a := serve(t, tampering{open(t, core.Config{}), func(op *sdk.Op) {
-			if op.Kind.IsExtension() && op.Kind.Writes() || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.Kind.IsExtension() }) {
-				*op = sdk.Op{Kind: 999} // which gets the same code
-			}
-		}}, http.Config{})
-		a.ask("POST", "/v1/multi", `{"ops":[{"op":"create","path":"/a"},{"op":"check","path":"/a"}]}`, nil)
-		a.ask("PUT", "/v1/data?path=/a", "x", nil)
-		for _, test := range [][3]string{
-			{"POST", "/v1/lease", `{"ttl":1000}`}, {"GET", "/v1/lease?lease=1"}, {"POST", "/v1/lock", `{"path":"/l","lease":"1"}`},
-			{"PUT", "/v1/data?path=/a&create=true"}, {"DELETE", "/v1/node?path=/a&recursive=true"},
-			{"POST", "/v1/multi", `{"ops":[{"op":"check","path":"/b","absent":true}]}`},
-		} {
-			if got := a.fails(test[0], test[1], test[2], 501, "Unimplemented"); !strings.HasSuffix(got, "'grove member upgrade' turns on") {
-				t.Errorf("%s: %s", test, got)
-			}
-		}
-		a.ask("DELETE", "/v1/node?path=/a", "", nil)
-	})
 }

@@ -117,7 +117,7 @@ var (
 
 	errStopping = &failure{http.StatusServiceUnavailable, "ConnectionLoss", "the server stops; repeat the request at another member"}
 	errLevel    = &failure{http.StatusNotImplemented, "Unimplemented",
-		"the request needs feature level 3, which 'grove member upgrade' turns on"}
+		"the request needs a higher feature level, which 'grove member upgrade' turns on"}
 )
 
 // busy returns the failure of a request that has got no place or no session. It names the limit, if that is the cause.

@@ -72,12 +72,6 @@ func (l locks) revokeLease(c *call) (any, error) {
 
 func (l locks) getLease(c *call) (any, error) {
 	m, err := useLease(c, sdk.OpGetLease)
-	if m.Code == sdk.CodeNoLease { // a read works at every feature level, so only a check shows that the cluster has no leases yet
-		probe := sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpCheckAbsent, Path: sdk.LeasesRoot}}}
-		if _, low := c.do(probe); low == errLevel {
-			return nil, low
-		}
-	}
 	if err != nil {
 		return nil, err
 	}

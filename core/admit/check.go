@@ -193,36 +193,7 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err := cmp.Or(checkRuleText(op.Data), d.checkReach(set, who, rule, op.Kind != sdk.OpSetData)); err != nil {
 		return nil, fmt.Errorf("rule %s: %w", name, err)
 	}
-	if level := feature.Level(d.nodes.FeatureLevel()); (rule.Mode == Warn || rule.Defaults) && !level.Has(feature.RuleRemarks) {
-		return nil, fmt.Errorf("%s %d for defaults or the mode warn, and the cluster has level %d: "+
-			"once all members are upgraded, run 'grove member upgrade'", NeedsLevel, feature.RuleRemarks, level)
-	}
-	if level := feature.Level(d.nodes.FeatureLevel()); (rule.Module == "" || rule.Before != nil) && !level.Has(feature.RuleKinds) {
-		return nil, fmt.Errorf("%s %d, and the cluster has level %d, at which members of release 0.2.0 can run: "+
-			"once all members are upgraded, run 'grove member upgrade'", NeedsLevel, feature.RuleKinds, level)
-	}
-	if err := rule.checkFormatLevel(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
-		return nil, err
-	}
-	if err := checkExpressionLevel(rule, feature.Level(d.nodes.FeatureLevel())); err != nil {
-		return nil, err
-	}
-	if err := rule.checkStrictLevel(feature.Level(d.nodes.FeatureLevel())); err != nil {
-		return nil, err
-	}
-	if err := rule.checkSchemaLevel(feature.Level(d.nodes.FeatureLevel())); err != nil {
-		return nil, err
-	}
 	if err := checkFormatFunctions(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
-		return nil, err
-	}
-	if err := checkLaterKeys(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
-		return nil, err
-	}
-	if err := checkExcludeLevel(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
-		return nil, err
-	}
-	if err := checkEditionLevel(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
 		return nil, err
 	}
 	if err := rule.checkReadsLevel(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
@@ -239,7 +210,7 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err = loaded.await(ctx, checkWait); errors.Is(err, errNotYet) {
 		err = fmt.Errorf("module %.12s: compiling it takes longer than %v", rule.Module, checkWait)
 	} else if err == nil {
-		err = cmp.Or(checkImports(rule, loaded.validator, feature.Level(d.nodes.FeatureLevel())), checkSettings(rule, loaded.validator))
+		err = cmp.Or(checkImports(rule, loaded.validator), checkSettings(rule, loaded.validator))
 	}
 	return guards, err
 }

@@ -1,14 +1,12 @@
 package admit
 
 import (
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/native"
 	"github.com/grove-coordination/grove/core/internal/native/expression"
 	"github.com/grove-coordination/grove/sdk"
@@ -27,17 +25,6 @@ func (r *Rule) checkEdition() error {
 		return fmt.Errorf("edition: this release has the editions 1 to %d, and not %d", NewestEdition, r.Edition)
 	}
 	return nil
-}
-
-// checkEditionLevel refuses the key edition, whatever its value is, while members that do not know it can run.
-func checkEditionLevel(rule []byte, level feature.Level) error {
-	var all map[string]json.RawMessage
-	_ = json.Unmarshal(rule, &all) // checkRuleText has read it
-	if all["edition"] == nil || level.Has(feature.RuleEditions) {
-		return nil
-	}
-	return fmt.Errorf("%s %d for the key edition, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
-		NeedsLevel, feature.RuleEditions, level)
 }
 
 // Outdated returns what the rule does in edition 1 and not in the newest one, or "". The roots are those of etcd's keys.

@@ -89,16 +89,6 @@ func (v *view) showParams(pattern string, state sdk.Tree, write *sdk.Write) {
 	}
 }
 
-// checkExpressionLevel refuses the expressions and parameters that a member of release 0.3.0 cannot read.
-func checkExpressionLevel(rule *Rule, level feature.Level) error {
-	if level.Has(feature.RuleChecks) || len(rule.Checks) == 0 && rule.Params == "" &&
-		(rule.CEL == "" || expression.CheckTypes(rule.CEL) != nil || !expression.NeedsLevel4(rule.CEL)) {
-		return nil
-	}
-	return fmt.Errorf("%s %d for its expressions or parameters, and the cluster has level %d: "+
-		"once all members are upgraded, run 'grove member upgrade'", NeedsLevel, feature.RuleChecks, level)
-}
-
 // ReadsAsLevel7 reports whether the rule gets its parameters as they are before the write, and other nodes as JSON or YAML.
 func (c *call) ReadsAsLevel7() bool {
 	return c.rule.Level7Reads || !feature.Level(c.nodes.FeatureLevel()).Has(feature.RuleReads)

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -50,7 +49,7 @@ func (d *Door) tellOfKeys(r *active, who []sdk.Identity, status *RuleStatus) {
 	roots := d.keyRoots()
 	if !r.isEdition2() {
 		status.Outdated = r.outdated(r.traits.usage(), roots)
-		status.Updatable = status.Outdated != "" && feature.Level(d.nodes.FeatureLevel()).Has(feature.RuleEditions)
+		status.Updatable = status.Outdated != ""
 	}
 	forgotten := d.forgottenRoot(r.Rule, who, roots, false)
 	if forgotten != "" {

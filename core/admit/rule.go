@@ -12,9 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/native"
 	"github.com/grove-coordination/grove/core/internal/native/document"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -64,7 +62,7 @@ type Rule struct {
 	Previous string          `json:"previous,omitempty"` // the module before this one, for whoever wants to go back
 	Settings json.RawMessage `json:"settings,omitempty"` // handed to the module: a string as its text, else as JSON
 
-	// From feature level 3 on, a rule can have one of Builtin, Schema and CEL instead of a module.
+	// A rule can have one of Builtin, Schema and CEL instead of a module.
 	Builtin string          `json:"builtin,omitempty"` // the name of a validator in the server; it takes Settings
 	Schema  json.RawMessage `json:"schema,omitempty"`  // a JSON Schema for the data
 	CEL     string          `json:"cel,omitempty"`     // an expression that must be true
@@ -72,23 +70,22 @@ type Rule struct {
 	Format  string          `json:"format,omitempty"`  // of the data, for Schema and CEL: see document.Format
 	Before  json.RawMessage `json:"before,omitempty"`  // the rule before this one, for a rollback
 
-	Defaults bool `json:"defaults,omitempty"` // the schema or the module fills in missing fields; from feature level 4 on
+	Defaults bool `json:"defaults,omitempty"` // the schema or the module fills in missing fields
 
-	// From feature level 4 on, a rule can have several expressions, instead of CEL or beside Schema, and parameters.
+	// A rule can have several expressions, instead of CEL or beside Schema, and parameters.
 	Checks []Check `json:"checks,omitempty"`
 	Params string  `json:"params,omitempty"` // the path of a node; {1}, {2} stand for the components of the written path
 
-	// These need feature level 4, too.
 	Ratchet bool `json:"ratchet,omitempty"` // spare the faults in what a set does not change
 	Strict  bool `json:"strict,omitempty"`  // enforce what release 0.3.0 has ignored; see [Rule.Weaknesses]
 
-	// The format protobuf needs these two. All formats but json and yaml need feature level 6.
+	// The format protobuf needs these two.
 	Descriptors []byte `json:"descriptors,omitempty"`  // a FileDescriptorSet
 	MessageType string `json:"message_type,omitempty"` // the full name of a message in it
 
-	Edition int `json:"edition,omitempty"` // see [NewestEdition]; 0 means 1. From feature level 6 on
+	Edition int `json:"edition,omitempty"` // see [NewestEdition]; 0 means 1
 
-	Exclude []string `json:"exclude,omitempty"` // globs of the nodes that the rule skips; from feature level 7 on
+	Exclude []string `json:"exclude,omitempty"` // globs of the nodes that the rule skips
 
 	// The raise to feature level 8 adds this key to the stored rules whose verdicts would change. Authors do not write it.
 	Level7Reads bool `json:"level7_reads,omitempty"`
@@ -433,17 +430,6 @@ func (r *Rule) excludesSubtree(path string) bool {
 	return slices.ContainsFunc(e, func(glob sdk.Glob) bool { return strings.HasSuffix(glob.String(), "/**") && glob.Match(path) })
 }
 
-// checkExcludeLevel refuses the key exclude, whatever its value is, while members that do not know the key can run.
-func checkExcludeLevel(rule []byte, level feature.Level) error {
-	var all map[string]json.RawMessage
-	_ = json.Unmarshal(rule, &all) // checkRuleText has read it
-	if all["exclude"] == nil || level.Has(feature.RuleExclusions) {
-		return nil
-	}
-	return fmt.Errorf("%s %d for the key exclude, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
-		NeedsLevel, feature.RuleExclusions, level)
-}
-
 // MaxDescriptors limits the bytes of the descriptor set in a rule.
 const MaxDescriptors = document.MaxDescriptors
 
@@ -468,32 +454,4 @@ func (r *Rule) formatKey() string {
 		return r.Format
 	}
 	return fmt.Sprintf("%s %q %q %q %s", r.Format, r.Paths, r.Exclude, r.MessageType, r.Descriptors)
-}
-
-// checkFormatLevel refuses a format or its keys, even empty keys, while members that cannot read them can run.
-func (r *Rule) checkFormatLevel(text []byte, level feature.Level) error {
-	since, err := r.format().Level()
-	if err != nil {
-		return err
-	}
-	needed, cause := feature.Feature(since), "the format "+r.Format
-	var keys map[string]json.RawMessage
-	_ = json.Unmarshal(text, &keys) // checkRuleText has read it
-	if needed < feature.RuleFormats && (keys["descriptors"] != nil || keys["message_type"] != nil) {
-		needed, cause = feature.RuleFormats, "the keys descriptors and message_type"
-	}
-	if max(level, feature.First).Has(needed) {
-		return nil
-	}
-	return fmt.Errorf("%s %d for %s, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
-		NeedsLevel, needed, cause, level)
-}
-
-// checkSchemaLevel refuses the schemas that a member of release 0.5.0 cannot compile.
-func (r *Rule) checkSchemaLevel(level feature.Level) error {
-	if level.Has(feature.MeteredSchemas) || native.CheckNew(r.native()) != nil || !native.HasMeteredSchema(r.native()) {
-		return nil
-	}
-	return fmt.Errorf("%s %d for the references or the patterns of its schema, and the cluster has level %d: "+
-		"once all members are upgraded, run 'grove member upgrade'", NeedsLevel, feature.MeteredSchemas, level)
 }

@@ -31,42 +31,6 @@ func TestARuleReachesOnlyThePathsOfItsPattern(t *testing.T) {
 	}
 }
 
-func TestNewFormatsNeedLevel6(t *testing.T) {
-	for keys, isNew := range map[string]bool{
-		`"format": "yaml"`: false, `"before": {"format": "toml"}`: false,
-		`"format": "toml"`: true, `"format": "yaml-documents"`: true, `"descriptors": null`: true, `"message_type": ""`: true,
-	} {
-		text := []byte(`{"paths": ["/a"], "cel": "true", ` + keys + "}")
-		r, err := ParseRule("r", text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		at5, at6 := r.checkFormatLevel(text, 5), r.checkFormatLevel(text, 6)
-		if at6 != nil || isNew != (at5 != nil) || isNew && !strings.HasPrefix(at5.Error(), NeedsLevel+" 6") {
-			t.Errorf("%s: %v at level 5, and %v at level 6", keys, at5, at6)
-		}
-	}
-}
-
-func TestAMeteredSchemaNeedsLevel6(t *testing.T) {
-	for keys, metered := range map[string]bool{
-		`"schema": {"items": {"$ref": "#"}, "pattern": "^a"}`:                                    false,
-		`"schema": {"items": {"$ref": "#"}, "contains": {"$ref": "#"}}`:                          true,
-		`"builtin": "json-schema", "settings": {"pattern": "(?!a)"}`:                             true,
-		`"builtin": "json-schema", "settings": [{"path": "/a", "schema": {"pattern": "(?!a)"}}]`: true,
-		`"cel": "new > 1"`: false,
-	} {
-		r, err := ParseRule("a", []byte(`{"paths": ["/a"], `+keys+`}`))
-		if err != nil {
-			t.Fatal(err)
-		}
-		before, after := r.checkSchemaLevel(5), r.checkSchemaLevel(6)
-		if (before != nil) != metered || after != nil {
-			t.Errorf("%s: %v at level 5, %v at level 6", keys, before, after)
-		}
-	}
-}
-
 func TestAStoredRuleWithAZoneOfTheMachineIsWeak(t *testing.T) {
 	for _, keys := range []string{
 		`"cel": "timestamp(newText).getHours('ZONE') < 9"`,

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/native"
 	"github.com/grove-coordination/grove/core/internal/native/document"
 	"github.com/grove-coordination/grove/core/internal/native/mismatch"
@@ -26,19 +25,6 @@ func (r *Rule) Weaknesses() (always, unlessStrict []string) {
 	parts.Expressions, parts.Exclude = r.expressions(), r.Exclude
 	report := weakness.Find(parts)
 	return report.Always, report.UnlessStrict
-}
-
-// checkStrictLevel refuses the keys strict and ratchet while members that do not know them can run.
-func (r *Rule) checkStrictLevel(level feature.Level) error {
-	key := "strict"
-	if r.Ratchet {
-		key = "ratchet"
-	}
-	if level.Has(feature.StrictRules) || !r.Strict && !r.Ratchet {
-		return nil
-	}
-	return fmt.Errorf("%s %d for the key %s, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
-		NeedsLevel, feature.StrictRules, key, level)
 }
 
 // firstWeakness returns a function that describes a weakness of the rule, or returns "". It searches at its first call.

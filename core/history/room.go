@@ -127,6 +127,3 @@ func Trim(k *Keeper, t Tree, at tree.Stamp) []tree.Effect {
 	r.trim()
 	return r.effects
 }
-
-// Covers reports whether a policy keeps the history of a path. It only reads.
-func Covers(k *Keeper, path string) bool { return k.ledger(path) != &k.orphans }

@@ -28,7 +28,7 @@ var (
 	ErrTooLarge = errors.New("record is too large")
 )
 
-// MaxRecord is the size in bytes of the largest report, and of the largest record that members of every release take.
+// MaxRecord is the size in bytes of the largest report.
 const MaxRecord = batch.MaxRecord
 
 // route is where the records of this node go: to raft while this node leads, to the leader otherwise. It belongs to one

@@ -10,7 +10,6 @@ import (
 // leaseAsker asks the leader about the leases of clients. The Core of a server implements it through
 // core/internal/leasetime.Asker, which describes the methods.
 type leaseAsker interface {
-	LeaderRenews() bool
 	RenewLeases(ctx context.Context, renewals []txn.Txn) []*sdk.Message
 	LastRenewal(ctx context.Context, id int64) int64
 }
@@ -23,7 +22,7 @@ func (s *Served) RenewsLeases() bool { return s.renews.Load() }
 
 // asksLeader reports whether the leader's memory has the answer to an operation of a kind. The caller holds no lock.
 func (s *Served) asksLeader(op *sdk.Op, kind sdk.OpKind) bool {
-	return op.Kind == kind && s.leases != nil && !s.info.ReadOnly && s.leases.LeaderRenews()
+	return op.Kind == kind && s.leases != nil && !s.info.ReadOnly
 }
 
 // lastRenewal returns the Mtime for the reply to an sdk.OpGetLease, or 0 for that of the node.

@@ -247,15 +247,6 @@ func isLimitsNode(path string) bool {
 	return ok && strings.HasSuffix(path, "/"+limitsName)
 }
 
-// SetsTotal reports whether data at a path would set a limit for all stored bytes, which needs feature level 4.
-func SetsTotal(path string, data []byte) bool {
-	if !isLimitsNode(path) {
-		return false
-	}
-	q, _ := parseQuota(data)
-	return q.total >= 0
-}
-
 // These numbers decide which writes Apply refuses, so they can change only with a feature level.
 const (
 	nodeCost     = 64       // what a node counts in a total, beside its name, data and ACL

@@ -43,8 +43,6 @@ func refused(key string, m *sdk.Message) error {
 		return refusal(fmt.Sprintf("NOPERM %s: %v", key, code))
 	case sdk.CodeAuthRequired:
 		return refusal("NOAUTH Authentication required.")
-	case sdk.CodeUnimplemented:
-		return refusal(fmt.Sprintf("ERR %s: the cluster must have feature level 3", key))
 	}
 	return refusal(fmt.Sprintf("ERR %s: %v", key, code))
 }

@@ -113,7 +113,7 @@ func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
 }
 
 func (e *edit) request(r *access.Request) *access.Error {
-	if err := cmp.Or(CheckServiceLevel(e.at.Level, r), e.Authorize(e.who, &e.caller, r), e.keepRoot(r)); err != nil {
+	if err := cmp.Or(checkService(e.at.Level, r), e.Authorize(e.who, &e.caller, r), e.keepRoot(r)); err != nil {
 		return err
 	}
 	if r.Keys != "" {

@@ -37,14 +37,10 @@ func (q *query) exceptAtEtcd(who []sdk.Identity, perm sdk.Perm) string {
 		return ""
 	}
 	_, acl := decidingACL(q.nodes, perm, q.Path)
-	ignoresACL := perm == sdk.PermRead && !HasOwnAccount(who) && q.SpaceOf(q.Path) != nil
-	switch {
-	case !ignoresACL && !tree.Permits(acl, []sdk.Identity{tree.KeyClients}, perm):
+	if !tree.Permits(acl, []sdk.Identity{tree.KeyClients}, perm) {
 		return ""
-	case q.SpaceOf(q.Path) == nil:
-		return "; but a client that gets into etcd's port by a certificate or a login may have the keys outside spaces"
 	}
-	return "; but etcd's port may allow it, and all ports do after 'grove member upgrade'"
+	return "; but a client that gets into etcd's port by a certificate or a login may have the keys outside spaces"
 }
 
 // isAmongKeys reports whether a path lies in a subtree whose revisions are counted.

@@ -57,9 +57,8 @@ func authorizeService(who []sdk.Identity, c *access.Caller, r *access.Request) *
 
 const serviceNameRule = "the name of a service account is SPACE.NAME, such as shop.web"
 
-// CheckServiceLevel refuses a request for a service account at a feature level that has none. An earlier release would
-// ignore Request.Service, so such a request must not reach the log.
-func CheckServiceLevel(level feature.Level, r *access.Request) *access.Error {
+// checkService refuses a request for a service account at a feature level that has none, or for an existing account.
+func checkService(level feature.Level, r *access.Request) *access.Error {
 	switch {
 	case !r.Service:
 	case !level.Has(feature.ServiceAccounts):

@@ -183,7 +183,6 @@ func (m *Machine) applyRaise(level feature.Level) {
 	if keepsReads {
 		m.keepRuleReads()
 	}
-	m.notify(LevelRaised, nil)
 }
 
 // notify sends a notice that cannot fail.

@@ -65,7 +65,6 @@ const (
 	KeysWritten                             // the transaction on keys in Record has succeeded
 	LapseApplied                            // the Lapse in Record was applied
 	ClaimApplied                            // the Claim or the Admit in Record was applied
-	LevelRaised                             // the cluster has a higher feature level
 	FeedRestarted                           // Effects are too many for the feed, which now begins after their transaction
 )
 

@@ -8,9 +8,6 @@ func (s *State) HistoryExceeds() bool { return history.Exceeds(s.keeper) }
 // HistoryAged reports whether a Trim record would delete entries for their age, at a steady time.
 func (s *State) HistoryAged(now int64) bool { return history.HasAged(s.keeper, s.Tree, now) }
 
-// KeepsHistory reports whether a policy keeps the history of a path.
-func (s *State) KeepsHistory(path string) bool { return history.Covers(s.keeper, path) }
-
 // HasHistory reports whether any path has a policy for its history.
 func (s *State) HasHistory() bool {
 	policies, _ := s.Tree.Stat(history.PoliciesRoot)

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -74,12 +73,10 @@ func (c *Connected) limitOf(user string, returns bool) int64 {
 	return max(share, c.sessions[user]+(spare-kept)/connectedBytes-unmeasured)
 }
 
-// hasRoom reports whether a user may connect a session, which is 0 unless its client has resumed it. Below feature level 6
-// the state does not know the user of every session. The caller holds mu.
+// hasRoom reports whether a user may connect a session, which is 0 unless its client has resumed it. The caller holds mu.
 func (c *Connected) hasRoom(state *fsm.State, resumed int64, user string) bool {
-	last, owned := state.Holdings.LoginOf(resumed)
-	unknown := resumed != 0 && !owned && !state.Level.Has(feature.UserLimits)
-	limit := c.limitOf(user, unknown || accounts.UserOfCredential(last.Credential) == user)
+	last, _ := state.Holdings.LoginOf(resumed)
+	limit := c.limitOf(user, accounts.UserOfCredential(last.Credential) == user)
 	return limit == 0 || c.sessions[user] < limit
 }
 

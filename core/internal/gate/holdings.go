@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/holdings"
 	"github.com/grove-coordination/grove/core/internal/store"
@@ -39,7 +38,7 @@ func (s *Session) withLeaseRoom(guards []txn.Guard, who []sdk.Identity, op *sdk.
 	if op.Kind != sdk.OpGrantLease || sdk.IsSuper(who) {
 		return guards
 	}
-	counts := func(state *fsm.State) bool { return state.Level.Has(feature.UserLimits) && state.LeaseUser(who) != "" }
+	counts := func(state *fsm.State) bool { return state.LeaseUser(who) != "" }
 	if !store.Get(s.cfg.Store, counts) {
 		return guards
 	}

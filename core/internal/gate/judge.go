@@ -32,7 +32,6 @@ var checks = [...]func(*Session, []sdk.Identity, *sdk.Op) *sdk.Rejection{
 	(*Session).checkSystemNodes,
 	(*Session).checkQuotas,
 	(*Session).checkLeases,
-	(*Session).checkHistory,
 }
 
 // JudgeEagerly decides whether a write enters the log. The earlier writes of the session may still be pending. It may take

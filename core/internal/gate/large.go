@@ -1,17 +1,13 @@
 package gate
 
 import (
-	"cmp"
 	"fmt"
 
-	"github.com/grove-coordination/grove/core/history"
-	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
-	// hugeWrite is the size above which a write may not fit into a record of release 0.3.0, or into a member's memory.
+	// hugeWrite is the size above which a write may not fit into a member's memory.
 	hugeWrite = 12 << 20
 	// copies is how often a large write is in the memory of a member at most, with the garbage that it leaves.
 	copies = 16
@@ -31,8 +27,6 @@ func (s *Session) checkLarge(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 		why = fmt.Sprintf("its paths and ACLs have more than %d MiB", maxNames>>20)
 	case size <= hugeWrite:
 		return nil
-	case !s.cfg.Store.Level().Has(feature.LargeRecords):
-		why = fmt.Sprintf("more than %d MiB need feature level %d, which 'grove member upgrade' turns on", hugeWrite>>20, feature.LargeRecords)
 	case memory > 0 && int64(size) > memory/copies:
 		why = fmt.Sprintf("it needs members with %d MiB of memory, and one has %d MiB", (int64(size)*copies+1<<20-1)>>20, memory>>20)
 	default:
@@ -54,19 +48,3 @@ func dataSize(op *sdk.Op) int {
 
 // SlowLog reports whether clients may send writes that occupy the log for seconds.
 func (s *Session) SlowLog() bool { return s.cfg.MaxWrite > maxNames }
-
-// checkHistory refuses a write that would add more history than fits the memory, by its deletes or by a later end of a
-// session or lease.
-func (s *Session) checkHistory(who []sdk.Identity, op *sdk.Op) (refusal *sdk.Rejection) {
-	switch op.Kind {
-	case sdk.OpMulti, sdk.OpKeys, sdk.OpDeleteTree, sdk.OpRemoveRecursive, sdk.OpRevokeLease:
-	default:
-		if !op.Mode.Ephemeral() && op.Lease <= 0 && !sdk.Below(op.Path, history.PoliciesRoot) {
-			return nil
-		}
-	}
-	s.cfg.Store.View(func(state *fsm.State) {
-		refusal = cmp.Or(s.cfg.LargeDeletes.CheckHistory(state, who, op), s.cfg.LargeDeletes.CheckEnds(state, s.id, op))
-	})
-	return refusal
-}

@@ -1,16 +1,13 @@
 package gate
 
 import (
-	"fmt"
-
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// checkQuotas refuses a change of a quota that the writer may not make, and a limit that the cluster would not enforce yet.
+// checkQuotas refuses a change of a quota that the writer may not make.
 // The check precedes the log, so members of all releases apply the same records.
 func (s *Session) checkQuotas(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if op.Kind != sdk.OpMulti {
@@ -28,13 +25,9 @@ func (s *Session) checkQuota(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rej
 	if !tree.ConcernsQuotas(op.Path) {
 		return nil
 	}
-	st, hasSuper := s.cfg.Store, s.cfg.HasSuper()
-	switch {
-	case store.Get(st, func(s *fsm.State) bool { return changesOthersQuota(s, who, op, hasSuper) }):
+	hasSuper := s.cfg.HasSuper()
+	if store.Get(s.cfg.Store, func(s *fsm.State) bool { return changesOthersQuota(s, who, op, hasSuper) }) {
 		return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
-	case tree.SetsTotal(op.Path, op.Data) && !st.Level().Has(feature.StoredBytes):
-		reason := fmt.Sprintf("a limit of all stored bytes needs feature level %d, which 'grove member upgrade' turns on", feature.StoredBytes)
-		return &sdk.Rejection{Op: index, Code: sdk.CodeBadArguments, Reason: reason}
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/txn"
@@ -47,9 +46,6 @@ type question struct {
 func NewAsker(log Log, s *store.Store, now func() time.Time) *Asker {
 	return &Asker{log: log, store: s, now: now, wanted: make(chan struct{}, 1)}
 }
-
-// LeaderRenews reports whether the cluster has the feature level for this package.
-func (a *Asker) LeaderRenews() bool { return a.store.Level().Has(feature.LeaderLeases) }
 
 // RenewLeases returns the replies to renewals. A reply is nil if its renewal must go through the log. That works in any
 // case.

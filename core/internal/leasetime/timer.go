@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
@@ -59,28 +58,15 @@ type lease struct {
 	decided        bool  // a decision about it is or was in the log, so a renewal must follow it there
 }
 
-// Start runs the timer for the leader of a term, if the state needs one. Term 0 stops it. The caller holds the state.
-func (t *Timer) Start(term uint64, state *fsm.State) { t.start(term, state, 0) }
-
-// TakeOver works like Start at the moment when the feature level is raised. The log has all renewals until then, so the
-// leases keep the time that they have left.
-func (t *Timer) TakeOver(term uint64, state *fsm.State) {
-	t.mu.Lock()
-	runs := t.term != 0
-	t.mu.Unlock()
-	if !runs {
-		t.start(term, state, state.Steady)
-	}
-}
-
 // Stop makes the timer forget all leases. It proposes nothing afterwards.
-func (t *Timer) Stop() { t.start(0, nil, 0) }
+func (t *Timer) Stop() { t.Start(0, nil) }
 
-func (t *Timer) start(term uint64, state *fsm.State, steady int64) {
+// Start runs the timer for the leader of a term, if the state needs one. Term 0 stops it. The caller holds the state.
+func (t *Timer) Start(term uint64, state *fsm.State) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.term, t.leases, t.queue, t.noted, t.waits = 0, nil, nil, 0, false
-	if term == 0 || !state.Level.Has(feature.LeaderLeases) || state.Migration.Follows() {
+	if term == 0 || state.Migration.Follows() {
 		return
 	}
 	now, wall := tree.LeaseClock(state.Tree), t.Now().UnixMilli()
@@ -93,8 +79,6 @@ func (t *Timer) start(term uint64, state *fsm.State, steady int64) {
 		left := stored.TTL
 		if stored.End > 0 {
 			left = stored.End - now
-		} else if steady > 0 {
-			left -= steady - state.Calendar.Steady(stored.Mzxid, stored.Mtime)
 		}
 		left = min(max(left, grace), stored.TTL)
 		if stored.Left > 0 {

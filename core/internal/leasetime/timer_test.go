@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/sessiontable"
 	"github.com/grove-coordination/grove/core/replica/batch"
@@ -30,7 +31,7 @@ type leader struct {
 	records int       // that the timer has proposed
 }
 
-func tell(t *testing.T, level uint64, story func(*leader)) {
+func tell(t *testing.T, story func(*leader)) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &leader{T: t, machine: fsm.New(feed.Limits{}), term: 1}
 		l.timer.Now = time.Now
@@ -42,7 +43,8 @@ func tell(t *testing.T, level uint64, story func(*leader)) {
 			return nil
 		}
 		l.machine.Observe(l, l)
-		l.apply(txn.Txn{Kind: txn.Raise, Level: level}, txn.Txn{Kind: txn.Open, Timeout: 1000, Password: make([]byte, 16)})
+		l.apply(txn.Txn{Kind: txn.Raise, Level: feature.Floor}, txn.Txn{Kind: txn.Open, Timeout: 1000, Password: make([]byte, 16)})
+		l.timer.Start(l.term, &l.machine.State)
 		story(l)
 	})
 }
@@ -55,11 +57,8 @@ func (l *leader) Ending(int64, bool)                                        {}
 func (l *leader) Awaits(*txn.Txn) bool                                      { return true }
 
 func (l *leader) Notify(n fsm.Notice) error {
-	switch n.Kind {
-	case fsm.LapseApplied:
+	if n.Kind == fsm.LapseApplied {
 		l.timer.Applied()
-	case fsm.LevelRaised:
-		l.timer.TakeOver(l.term, &l.machine.State)
 	}
 	return nil
 }
@@ -154,7 +153,7 @@ func (l *leader) mustEnd(id int64, after, late time.Duration) {
 }
 
 func TestRenewalsWriteNothing(t *testing.T) {
-	tell(t, 4, func(l *leader) {
+	tell(t, func(l *leader) {
 		l.grant(1, 10*time.Second)
 		for range 100 {
 			l.pass(9 * time.Second)
@@ -171,7 +170,7 @@ func TestRenewalsWriteNothing(t *testing.T) {
 }
 
 func TestRenewalNeedsTheRight(t *testing.T) {
-	tell(t, 4, func(l *leader) {
+	tell(t, func(l *leader) {
 		owner := sdk.Identity{Scheme: "digest", ID: "ann:x"}
 		l.write(sdk.Op{Kind: sdk.OpGrantLease, Lease: 1, TTL: 2000, ACL: []sdk.ACL{{Perms: sdk.PermWrite, Identity: owner}}})
 		l.pass(time.Second)
@@ -185,7 +184,7 @@ func TestRenewalNeedsTheRight(t *testing.T) {
 }
 
 func TestDecisionsAndRenewalsHaveOneOrder(t *testing.T) {
-	tell(t, 4, func(l *leader) {
+	tell(t, func(l *leader) {
 		l.grant(1, time.Second)
 		l.stall(2 * time.Second)
 		l.mustRenew(1, "not at all")
@@ -210,7 +209,7 @@ func TestDecisionsAndRenewalsHaveOneOrder(t *testing.T) {
 }
 
 func TestNobodyLosesTimeWithoutALeader(t *testing.T) {
-	tell(t, 4, func(l *leader) {
+	tell(t, func(l *leader) {
 		l.grant(1, time.Minute)
 		l.pass(50 * time.Second)
 		l.elect(time.Hour)
@@ -221,7 +220,7 @@ func TestNobodyLosesTimeWithoutALeader(t *testing.T) {
 }
 
 func TestElectionsDoNotKeepLongLeasesAlive(t *testing.T) {
-	tell(t, 4, func(l *leader) {
+	tell(t, func(l *leader) {
 		l.grant(1, time.Hour)
 		l.grant(2, time.Hour)
 		for range 5 {
@@ -238,7 +237,7 @@ func TestElectionsDoNotKeepLongLeasesAlive(t *testing.T) {
 
 // The leader changes every 15 s. Only the lease 2 is renewed, and as late as possible.
 func TestFrequentElectionsEndOnlyAbandonedLeases(t *testing.T) {
-	tell(t, 4, func(l *leader) {
+	tell(t, func(l *leader) {
 		l.grant(1, 2*time.Minute)
 		l.grant(2, 31*time.Second)
 		for term := 1; term <= 16; term++ {
@@ -256,7 +255,7 @@ func TestFrequentElectionsEndOnlyAbandonedLeases(t *testing.T) {
 
 // The renewal comes while the note is on its way, and the next leader follows at once.
 func TestNoteDoesNotShortenALaterRenewal(t *testing.T) {
-	tell(t, 4, func(l *leader) {
+	tell(t, func(l *leader) {
 		l.grant(1, 10*time.Minute)
 		l.stall(6 * time.Minute)
 		l.mustRenew(1, "in the log")
@@ -265,21 +264,8 @@ func TestNoteDoesNotShortenALaterRenewal(t *testing.T) {
 	})
 }
 
-func TestRaisingTheLevelKeepsTheTimeLeft(t *testing.T) {
-	tell(t, 3, func(l *leader) {
-		l.grant(1, time.Second)
-		l.grant(2, 24*time.Hour)
-		time.Sleep(24*time.Hour - time.Minute)
-		l.apply(txn.Txn{Kind: txn.Raise, Level: 4})
-		l.mustRenew(1, "in memory")
-		l.apply(txn.Txn{Kind: txn.Sweep, Op: sdk.Op{Path: sdk.LeasesRoot + "/1"}}) // proposed at level 3
-		l.mustEnd(1, time.Second, 0)
-		l.mustEnd(2, 58*time.Second, time.Second)
-	})
-}
-
 func TestManyLeasesEndWithoutAPause(t *testing.T) {
-	tell(t, 4, func(l *leader) {
+	tell(t, func(l *leader) {
 		for id := range int64(3 * maxDecisions) {
 			l.grant(id+1, time.Second)
 		}
@@ -295,7 +281,7 @@ func TestManyLeasesEndWithoutAPause(t *testing.T) {
 }
 
 func TestDamagedQuestionsAreRefused(t *testing.T) {
-	tell(t, 4, func(l *leader) {
+	tell(t, func(l *leader) {
 		question := appendRequest(nil, []sdk.Identity{sdk.Super}, 1, true)
 		for end := 1; end < len(question); end++ {
 			if _, err := l.timer.Answer(l.term, &l.machine.State, question[:end]); !errors.Is(err, errQuestion) {
@@ -307,7 +293,7 @@ func TestDamagedQuestionsAreRefused(t *testing.T) {
 
 // A copy of another store holds two leases of 10 s, and then gives each the 3 s that it has left there.
 func TestLeaseEndsWhenACopySays(t *testing.T) {
-	tell(t, 5, func(l *leader) {
+	tell(t, func(l *leader) {
 		setEnd := func(left time.Duration) {
 			for id := range int64(2) {
 				if code := l.write(sdk.Op{Kind: sdk.OpSetLeaseEnd, Lease: 1 + id, TTL: left.Milliseconds()}); code != sdk.OK {

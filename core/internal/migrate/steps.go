@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/poll"
 	"github.com/grove-coordination/grove/core/internal/store"
@@ -53,8 +52,6 @@ func (s *Service) start(ctx context.Context, from string) error {
 // checkStart returns why a cluster cannot start a migration, or nil.
 func checkStart(s *fsm.State) error {
 	switch {
-	case !s.Level.Has(feature.Migration):
-		return errors.New("some members may run an older release: 'grove member upgrade' comes first")
 	case s.Migration.Phase > fsm.PhaseFinishing:
 		return errors.New("this cluster has finished a migration: begin another one with a new cluster")
 	case s.Migration.Phase == fsm.PhaseNone && !s.Empty():

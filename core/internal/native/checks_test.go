@@ -88,9 +88,6 @@ func TestFunctionsOfKubernetes(t *testing.T) {
 		"new.m.all(k, v, v > 0) && new.m.transformList(k, v, k) == ['a', 'b'] && new.m.transformMap(k, v, v + 1).a == 2",
 	} {
 		checkVerdicts(t, []verdictTest{{Rule{CEL: text}, data, ""}, {Rule{CEL: "!(" + text + ")"}, data, "/a: must satisfy"}})
-		if !expression.NeedsLevel4(text) {
-			t.Errorf("a member of release 0.3.0 would get %s", text)
-		}
 	}
 	long := create(strings.Repeat("x", 10_000))
 	checkVerdicts(t, []verdictTest{
@@ -103,7 +100,7 @@ func TestFunctionsOfKubernetes(t *testing.T) {
 
 func TestLoopVariablesOfEarlierRulesKeepTheirNames(t *testing.T) {
 	r := Rule{CEL: "new.all(params, params != null) && new.all(after, after > 0) && new.all(name, name < 3)"}
-	if v, err := Load(r); err != nil || v.(*validator).reads != "none" || expression.NeedsLevel4(r.CEL) {
+	if v, err := Load(r); err != nil || v.(*validator).reads != "none" {
 		t.Fatalf("%+v, %v", v, err)
 	}
 	checkVerdicts(t, []verdictTest{{r, create("[1, 2]"), ""}, {r, create("[1, null]"), "must satisfy"}, {checks(r.CEL, ""), create("[1]"), ""}})

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/core/roster"
@@ -24,7 +23,6 @@ type change struct {
 	session int64 // of the client that asked
 	request *sdk.Reshape
 	plan    roster.Plan
-	level   feature.Level
 	version int64 // of the member list for which the plan was made
 
 	basedOn uint64       // the index of the member list on which the next step is based
@@ -38,9 +36,7 @@ type change struct {
 
 // run carries out the plan, and returns how the session answers.
 func (c *change) run(ctx context.Context) (session.Verdict, error) {
-	if c.level.Has(feature.AtomicMemberList) {
-		c.request.Version = c.version // Apply then knows whether the steps have written the list
-	}
+	c.request.Version = c.version // Apply then knows whether the steps have written the list
 	c.Logger.Info("reconfiguration starts", "add", c.plan.Add, "move", c.plan.Move, "promote", c.plan.Promote, "remove", c.plan.Remove)
 	c.chooseInvited(ctx)
 	c.beginHold(ctx)

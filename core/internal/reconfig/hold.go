@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/poll"
 	"github.com/grove-coordination/grove/core/internal/store"
@@ -37,7 +36,7 @@ func (s *Service) EndExpiredHold() {
 // applied the hold, because the steps reach the log by another way.
 func (c *change) beginHold(ctx context.Context) {
 	c.leader = c.Log.Status().Leader
-	if !c.level.Has(feature.AtomicMemberList) || slices.ContainsFunc(c.plan.Promote, c.waitsFor) || c.removesLeaderOrSelf() {
+	if slices.ContainsFunc(c.plan.Promote, c.waitsFor) || c.removesLeaderOrSelf() {
 		return
 	}
 	if c.holds = c.Proposer.Propose(ctx, txn.Txn{Kind: txn.Hold, Timeout: holdTimeout.Milliseconds()}) == nil; c.holds {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/poll"
 	"github.com/grove-coordination/grove/core/internal/store"
@@ -30,7 +29,7 @@ const applyTimeout = time.Second
 // chooseInvited drops the invitations from the plan unless a majority of the new voters runs and has the log. The change
 // then waits for the new voters.
 func (c *change) chooseInvited(ctx context.Context) {
-	if len(c.plan.Invite) > 0 && (!c.level.Has(feature.InvitedVoters) || !c.haveMajority(ctx)) {
+	if len(c.plan.Invite) > 0 && !c.haveMajority(ctx) {
 		c.plan.Invite = nil
 	}
 }

@@ -143,7 +143,7 @@ const anyVersion = -1
 func (s *Service) plan(request *sdk.Reshape) (c *change, err error) {
 	s.cfg.Store.View(func(state *fsm.State) {
 		c = &change{
-			Config: &s.cfg, kept: &s.kept, request: request, level: state.Level, version: state.MemberList().Stat.Mzxid,
+			Config: &s.cfg, kept: &s.kept, request: request, version: state.MemberList().Stat.Mzxid,
 			basedOn: s.cfg.Log.Status().MembersIndex, // never newer than the state
 		}
 		if request.Version != anyVersion && request.Version != c.version {

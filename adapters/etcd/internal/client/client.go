@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc/peer"
@@ -71,10 +70,8 @@ func (all *Clients) Metrics() []sdk.Metric {
 
 // Client is one connection. Many goroutines may use it at once.
 type Client struct {
-	// Writes counts the client's writes in flight, WriteBytes their values, and Exclusive the one that may hold back others.
-	Writes, WriteBytes, Exclusive *semaphore.Weighted
-	// NextExclusive is the time before which no write of the client may hold back others. Exclusive guards it.
-	NextExclusive time.Time
+	// Writes counts the client's writes in flight, and WriteBytes their values.
+	Writes, WriteBytes *semaphore.Weighted
 
 	Address     string // without the port
 	Certificate Certificate
@@ -111,7 +108,7 @@ func (all *Clients) Admit(raw net.Conn, certificate Certificate) net.Conn {
 	all.accounts.Store(account, nil)
 	share := all.budget.ClientLimit() / 4
 	c := &Client{
-		Writes: semaphore.NewWeighted(maxWrites), WriteBytes: semaphore.NewWeighted(MaxWriteBytes), Exclusive: semaphore.NewWeighted(1),
+		Writes: semaphore.NewWeighted(maxWrites), WriteBytes: semaphore.NewWeighted(MaxWriteBytes),
 		Address: host, Certificate: certificate, all: all, account: account,
 		requests: newRoom(account, share), replies: newRoom(account, share),
 		kept:    tally{use: sdk.ForState, hold: account.Hold()},

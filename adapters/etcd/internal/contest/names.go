@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// A contender has the key NAME/LEASE, as in etcd. Release 0.5.0 gives each hold of a lock its own key: NAME/LEASE, holdMark
+// A contender has the key NAME/LEASE, as in etcd. Stored locks can also have a key for each hold: NAME/LEASE, holdMark
 // and a random number. Such a key keeps its place in the queue, and Lock and Unlock find it.
 const (
 	holdMark   = "-hold-"
@@ -27,16 +27,10 @@ func belongsTo(key, base string) bool {
 }
 
 // keyNames says which keys a lease can have in one queue.
-type keyNames struct {
-	base       string
-	findsHolds bool // from feature level 4 on, because a member of 0.5.0 may learn of level 5 first
-}
+type keyNames struct{ base string }
 
 // span returns a span that has all keys of the lease, and may have others.
 func (n keyNames) span() sdk.KeySpan {
-	if !n.findsHolds {
-		return sdk.KeySpan{Start: n.base}
-	}
 	return sdk.KeySpan{Start: n.base, End: sdk.KeyPrefix(n.base + holdMark).End}
 }
 

@@ -20,9 +20,6 @@ import (
 // defaultTTL is the time in seconds for which a contender without a lease keeps its key.
 const defaultTTL = 60
 
-// repeatsLevel is the feature level at which every member claims a key before it wins with it.
-const repeatsLevel = 5
-
 var errExpired = status.Error(codes.Unknown, "mutex: session is expired")
 
 // Queue lets contenders wait for their turn.
@@ -55,11 +52,7 @@ func (q *Queue) win(ctx context.Context, c contender) (place, *pb.ResponseHeader
 	if err := client.CallOf(ctx).Linger(); err != nil {
 		return place{}, nil, err
 	}
-	member, err := q.Store.Status(ctx)
-	if err != nil {
-		return place{}, nil, store.Failure(err)
-	}
-	lease, repeatable, upgraded := c.lease, c.lease != 0, member.FeatureLevel >= repeatsLevel
+	lease, repeatable := c.lease, c.lease != 0
 	if lease == 0 {
 		granted, err := q.Leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: defaultTTL})
 		if err != nil {
@@ -67,7 +60,7 @@ func (q *Queue) win(ctx context.Context, c contender) (place, *pb.ResponseHeader
 		}
 		lease = granted.GetID()
 	}
-	names := keyNames{base: baseKey(c.name, lease), findsHolds: member.Evaluates}
+	names := keyNames{base: baseKey(c.name, lease)}
 	for {
 		r := request{Queue: q, place: place{lease: lease}, repeatable: repeatable, contenders: sdk.KeyPrefix(prefixOf(c.name))}
 		if err := r.enter(ctx, names, c); err != nil {
@@ -85,7 +78,7 @@ func (q *Queue) win(ctx context.Context, c contender) (place, *pb.ResponseHeader
 			failure := r.withdraw(context.WithoutCancel(ctx))
 			stays = status.Code(failure) == codes.Unavailable
 		}
-		if stays && upgraded { // otherwise the key goes with its lease
+		if stays {
 			q.Sweeper.add(ctx, r.withdrawLate)
 		}
 		return r.place, q.Cluster.Header(revision), err

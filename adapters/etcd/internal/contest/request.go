@@ -25,8 +25,7 @@ import (
 //   - At an even version no request deletes the key. One that fails makes the version odd, but only while an older key
 //     proves that no request has won with this one. It deletes the key if no other request claims it within claimTime.
 //   - The oldest key may have a holder, which must see no change. So a request claims that key in the root, with
-//     store.Claims. Each delete depends on an older key, or on the root. A member of 0.5.0 knows neither condition, so
-//     below feature level 6 a request writes the oldest key too.
+//     store.Claims. Each delete depends on an older key, or on the root.
 //
 // So a request that is not repeated writes once, and deletes its key at once when it fails.
 
@@ -141,7 +140,7 @@ func (r *request) claim(ctx context.Context, now *standing) (bool, error) {
 		if err == nil {
 			r.claimed = now.own.Modified
 		}
-		if !errors.Is(err, store.ErrOlderMember) && !isRefusal(err) {
+		if !isRefusal(err) {
 			return false, err
 		}
 	}

@@ -148,16 +148,7 @@ func (c *Copy) open(ctx context.Context) error {
 	if err := c.target.open(ctx, header.GetClusterId()); err != nil {
 		return err
 	}
-	if err := c.leases.adoptRenewalRule(ctx, c.progress.say); err != nil {
-		return err
-	}
-	if err := c.leases.open(ctx); err != nil || c.leases.holds {
-		return err
-	}
-	if c.Fence {
-		return errors.New("the fence needs feature level 5: once all of Grove's members support it, run 'grove member upgrade'")
-	}
-	return nil
+	return c.leases.adoptRenewalRule(ctx, c.progress.say)
 }
 
 // isComplete reports whether an earlier run has done all but the switch. Clients may write to Grove already then.

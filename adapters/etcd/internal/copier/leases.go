@@ -22,19 +22,18 @@ const (
 	hold = 24 * 3600
 	// endedTTL is the TTL that Grove's copy gets of a lease which etcd no longer has.
 	endedTTL = 60
-	// leaseInterval is the time between two looks for leases that are due. The shortest lease has eight of them.
+	// leaseInterval is the time between two looks for leases that are due.
 	leaseInterval = 250 * time.Millisecond
 	// leasesAtOnce limits the requests about leases that are in flight.
 	leasesAtOnce = 128
 )
 
 // leases holds a lease in Grove for each of etcd's. A lease must not end in Grove by itself, because the copy deletes its
-// keys when etcd does. Below feature level 5 Grove cannot hold a lease, and the copy has to renew it all the time.
+// keys when etcd does.
 //
 // One goroutine runs keep, and one other calls the remaining methods.
 type leases struct {
 	from, to side
-	holds    bool // Grove can set the end of a lease
 	swept    bool // follow has looked for the leases of an earlier run
 
 	grantMethod string // of package copytarget; see adoptRenewalRule
@@ -68,15 +67,6 @@ func each(ctx context.Context, ids []int64, do func(context.Context, int64) erro
 		})
 	}
 	return group.Wait()
-}
-
-// open finds out whether Grove can hold leases.
-func (l *leases) open(ctx context.Context) error {
-	err := l.to.ask(ctx, copytarget.LeaseMethod, &pb.LeaseTimeToLiveResponse{ID: -1}, new(pb.ResponseHeader))
-	if l.holds = err == nil; codeOf(err) == codes.Unimplemented {
-		return nil
-	}
-	return err
 }
 
 // ids returns the leases that Grove has.
@@ -147,15 +137,8 @@ func (l *leases) grant(ctx context.Context, id int64) error {
 	if known.ttl <= 0 {
 		known.ttl = endedTTL
 	}
-	if l.holds {
-		request := &pb.LeaseTimeToLiveResponse{ID: id, GrantedTTL: known.ttl, TTL: known.ttl + hold}
-		err, known.due = l.to.ask(ctx, l.grantMethod, request, new(pb.ResponseHeader)), l.nextHold(known.ttl)
-	} else {
-		err = l.to.ask(ctx, pb.Lease_LeaseGrant_FullMethodName, &pb.LeaseGrantRequest{ID: id, TTL: known.ttl}, new(pb.LeaseGrantResponse))
-		if codeOf(err) == codes.FailedPrecondition { // an earlier run has granted it
-			err = nil
-		}
-	}
+	request := &pb.LeaseTimeToLiveResponse{ID: id, GrantedTTL: known.ttl, TTL: known.ttl + hold}
+	err, known.due = l.to.ask(ctx, l.grantMethod, request, new(pb.ResponseHeader)), nextHold()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.known[id] = known
@@ -163,19 +146,11 @@ func (l *leases) grant(ctx context.Context, id int64) error {
 }
 
 // nextHold returns when a lease that is held now has used a quarter of its time.
-func (l *leases) nextHold(ttl int64) time.Time {
-	if l.holds {
-		ttl = hold
-	}
-	return time.Now().Add(time.Duration(min(ttl, hold)) * time.Second / 4)
-}
+func nextHold() time.Time { return time.Now().Add(hold * time.Second / 4) }
 
-// leave gives a lease so many more seconds, and at least its TTL unless it is held. Grove may lack the lease.
+// leave gives a lease so many more seconds. Grove may lack the lease.
 func (l *leases) leave(ctx context.Context, id, seconds int64) error {
-	if l.holds {
-		return l.to.ask(ctx, copytarget.LeaseMethod, &pb.LeaseTimeToLiveResponse{ID: id, TTL: seconds}, new(pb.ResponseHeader))
-	}
-	return l.to.renewWithRetry(ctx, id)
+	return l.to.ask(ctx, copytarget.LeaseMethod, &pb.LeaseTimeToLiveResponse{ID: id, TTL: seconds}, new(pb.ResponseHeader))
 }
 
 // keep holds each lease again when that is due, until ctx ends or Grove fails. A slow etcd does not hold it up.
@@ -190,7 +165,7 @@ func (l *leases) keep(ctx context.Context) error {
 		l.mu.Lock()
 		for id, known := range l.known {
 			if !known.due.After(now) {
-				ttls[id], known.due = known.ttl, l.nextHold(known.ttl)
+				ttls[id], known.due = known.ttl, nextHold()
 			}
 		}
 		l.mu.Unlock()

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/copytarget"
@@ -49,10 +48,6 @@ func inSeconds(n int64) time.Time { return time.Now().Add(time.Duration(min(n, h
 // start begins to watch some leases.
 func (m *mirror) start(ctx context.Context, ids []int64) {
 	ctx, m.cancel = context.WithCancel(ctx)
-	if _, err := m.isRenewed(ctx, -1); codeOf(err) == codes.Unimplemented {
-		m.progress.say("this release of Grove does not report renewals, so the leases will run out in etcd: " + reviveLeases)
-		return
-	}
 	m.leases = make(map[int64]mirroredLease, len(ids))
 	for _, id := range ids {
 		m.leases[id] = mirroredLease{end: inSeconds(m.handover.leases.ttlOf(id))}

@@ -39,7 +39,7 @@ func (l *leases) adoptRenewalRule(ctx context.Context, say func(string)) error {
 	case codes.OK:
 		l.grantMethod = copytarget.OpenLeaseMethod
 		say(renewalsStayOpen)
-	case codes.Unauthenticated, codes.Unimplemented: // etcd checks renewals, or Grove is too old
+	case codes.Unauthenticated: // etcd checks renewals
 		say(renewalsNeedLogin)
 	default:
 		return err

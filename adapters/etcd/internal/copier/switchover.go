@@ -150,7 +150,6 @@ func (c *Copy) releaseWithoutEtcd(ctx context.Context, failure error) error {
 	if err != nil || !note.Fenced {
 		return failure
 	}
-	c.leases.holds = true
 	err = c.leases.findHeld(ctx, nil)
 	if err == nil {
 		err = newHandover(c.leases, switchGrace).pass(ctx, c.leases.ids(), false)
@@ -185,7 +184,7 @@ func (c *Copy) switchClients(ctx context.Context, revision int64) (err error) {
 // never raises the fence.
 func (c *Copy) Keep(ctx context.Context, ready func()) (err error) {
 	c.wire()
-	c.leases.holds, c.KeepLeases = true, true
+	c.KeepLeases = true
 	if _, err := c.target.header(ctx); err != nil { // this logs in
 		return err
 	}

@@ -38,7 +38,6 @@ type target struct {
 	revision int64          // of Grove
 	lastPut  int64          // the newest revision with a put that this run has written
 	note     store.CopyNote // the stored note, if it names this etcd
-	hasNotes bool           // release 0.4.0 keeps none
 	warned   bool           // of a large value
 }
 
@@ -62,9 +61,6 @@ func (t *target) open(ctx context.Context, cluster uint64) (err error) {
 		return err
 	}
 	t.note, err = t.exchange(ctx, copytarget.NoteRequest{})
-	if t.hasNotes = err == nil; codeOf(err) == codes.Unimplemented {
-		err = nil
-	}
 	if t.note.Cluster != cluster || t.revision == 1 {
 		t.note = store.CopyNote{Cluster: cluster}
 	}
@@ -86,14 +82,7 @@ func (t *target) exchange(ctx context.Context, request copytarget.NoteRequest) (
 // record notes that Grove's revisions are from the copy, and whether etcd is fenced. It fails after another client's write.
 func (t *target) record(ctx context.Context, fenced bool) error {
 	t.note.UpTo, t.note.Fenced = t.revision, fenced
-	if t.hasNotes {
-		_, err := t.exchange(ctx, copytarget.NoteRequest{Revision: t.revision, Note: t.note})
-		return err
-	}
-	revision, err := t.side.revision(ctx)
-	if err == nil && revision != t.revision {
-		err = t.foreignWrite()
-	}
+	_, err := t.exchange(ctx, copytarget.NoteRequest{Revision: t.revision, Note: t.note})
 	return err
 }
 

@@ -1,5 +1,5 @@
 // Package copytarget has the gRPC methods with which a copy of another etcd keeps its note and its leases in Grove. The keys
-// come through kv.ReceiveMethod. etcd lacks these methods, and so does release 0.4.0.
+// come through kv.ReceiveMethod. etcd lacks these methods.
 package copytarget
 
 import (
@@ -27,14 +27,14 @@ const (
 
 	// LeaseMethod takes a LeaseTimeToLiveResponse, and lets that lease end in TTL seconds; see sdk.OpSetLeaseEnd. With a
 	// GrantedTTL it first grants a lease that is missing. Otherwise it ignores such a lease. It returns an empty
-	// ResponseHeader, and fails with Unimplemented below feature level 5.
+	// ResponseHeader.
 	LeaseMethod = "/" + service + "/Lease"
 
-	// OpenLeaseMethod is LeaseMethod, but any client may renew a lease that it grants. Release 0.5.0 lacks it.
+	// OpenLeaseMethod is LeaseMethod, but any client may renew a lease that it grants.
 	OpenLeaseMethod = "/" + service + "/OpenLease"
 
 	// RenewedMethod takes an Int64Value with the ID of a lease, and returns a BoolValue: whether a client has renewed it within
-	// the last five minutes, and after the last LeaseMethod. Release 0.5.0 lacks it.
+	// the last five minutes, and after the last LeaseMethod.
 	RenewedMethod = "/" + service + "/Renewed"
 )
 
@@ -129,8 +129,6 @@ func (t target) setLease(ctx context.Context, r *pb.LeaseTimeToLiveResponse, use
 	}
 	for i := range replies {
 		switch replies[i].Code {
-		case sdk.CodeUnimplemented:
-			return nil, status.Error(codes.Unimplemented, "the cluster is below feature level 5")
 		case sdk.OK, sdk.CodeNodeExists, sdk.CodeNoLease:
 		default:
 			return nil, store.Refusal(&replies[i])

@@ -27,6 +27,9 @@ var ErrOtherRevision = status.Error(codes.FailedPrecondition, "another client ha
 // receiveTimeout limits one request of ReceiveMethod.
 const receiveTimeout = time.Minute
 
+// maxAttempts limits the multis for one revision.
+const maxAttempts = 100
+
 // markerName is that of a node without a key, with which a transaction takes a revision.
 const markerName = "%copy"
 

@@ -1,7 +1,7 @@
 // Package kv is etcd's KV service: ranges, puts, deletes, transactions and compaction.
 //
 // It translates each request to an sdk.KeyTxn. The member answers one that only reads, and the cluster evaluates one that
-// writes. Below feature level 4 the cluster cannot do that, so the service plans a multi with checks; see plannedWrite.
+// writes.
 package kv
 
 import (
@@ -32,7 +32,7 @@ type Service struct {
 
 // New returns the service for a store.
 func New(s *store.Store, monitor *cluster.Monitor, limits Limits) *Service {
-	return &Service{limits: limits, store: s, cluster: monitor, writer: &writer{store: s, traffic: newTraffic()}}
+	return &Service{limits: limits, store: s, cluster: monitor, writer: &writer{store: s}}
 }
 
 // Range implements pb.KVServer.

@@ -2,11 +2,9 @@ package kv
 
 import (
 	"context"
-	"sync/atomic"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
@@ -16,11 +14,7 @@ import (
 var errNoReply = rpctypes.ErrGRPCTimeout
 
 // writer carries out the transactions that may write.
-type writer struct {
-	store     *store.Store
-	traffic   traffic
-	evaluates atomic.Bool // the cluster has the feature level for sdk.OpKeys
-}
+type writer struct{ store *store.Store }
 
 // write carries out a transaction whose request had a size in bytes.
 func (w *writer) write(ctx context.Context, txn *sdk.KeyTxn, size int) (*sdk.KeyResult, error) {
@@ -36,10 +30,6 @@ func (w *writer) write(ctx context.Context, txn *sdk.KeyTxn, size int) (*sdk.Key
 		return nil, store.Failure(err)
 	}
 	defer done()
-	if !w.clusterEvaluates(ctx) {
-		planned := plannedWrite{planner: planner{store: w.store, rights: auth.CallerOf(ctx).Rights()}, txn: txn, traffic: w.traffic}
-		return planned.run(ctx)
-	}
 	// A trial finds a compacted revision, and a reply without room, before the write takes effect.
 	readsHistory := hasStep(txn, isEarlier)
 	if readsHistory || returnsMany(txn) {
@@ -66,15 +56,6 @@ func (w *writer) write(ctx context.Context, txn *sdk.KeyTxn, size int) (*sdk.Key
 // dependsOnKeys reports whether the error of a trial may come from old keys at this member.
 func dependsOnKeys(err error) bool { return err == rpctypes.ErrGRPCKeyNotFound }
 
-func (w *writer) clusterEvaluates(ctx context.Context) bool {
-	if !w.evaluates.Load() {
-		if status, err := w.store.Status(ctx); err == nil && status.Evaluates {
-			w.evaluates.Store(true)
-		}
-	}
-	return w.evaluates.Load()
-}
-
 func deletesRange(step *sdk.KeyStep) bool { return step.Kind == sdk.KeyDelete && !step.Span.Single() }
 
 func isEarlier(step *sdk.KeyStep) bool { return step.Kind == sdk.KeyGet && step.Query.Revision > 0 }
@@ -96,4 +77,20 @@ func (w *writer) readHistory(ctx context.Context, txn *sdk.KeyTxn, result *sdk.K
 		done.Keys, done.Count, done.More = found.Steps[i].Keys, found.Steps[i].Count, found.Steps[i].More
 	}
 	return nil
+}
+
+// smallWrite is the bytes of a write that does not wait for its client's large ones, such as the release of a lock.
+const smallWrite = 4 << 10
+
+// awaitBytes waits until a client may have a further write of a size in flight. The caller must call done, unless there is
+// an error.
+func awaitBytes(ctx context.Context, own *client.Client, bytes int) (done func(), err error) {
+	if bytes <= smallWrite {
+		return func() {}, nil
+	}
+	share := min(int64(bytes), client.MaxWriteBytes)
+	if err := own.WriteBytes.Acquire(ctx, share); err != nil {
+		return nil, err
+	}
+	return func() { own.WriteBytes.Release(share) }, nil
 }

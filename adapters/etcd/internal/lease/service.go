@@ -54,8 +54,6 @@ func (s *Service) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.
 	switch {
 	case reply.Code == sdk.CodeNodeExists:
 		return nil, rpctypes.ErrGRPCLeaseExist
-	case reply.Code == sdk.CodeBadArguments && ttl > sdk.MaxLeaseTTL/second: // below feature level 4
-		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
 	case reply.Code == sdk.CodeTooLarge:
 		return nil, rpctypes.ErrGRPCRequestTooManyRequests
 	case err != nil:

@@ -2,20 +2,15 @@ package store
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
-	claimsLevel = 6  // the feature level from which on every member respects the claims in the root
-	maxClaims   = 32 // that the root lists one by one
-	claimTries  = 3  // after so many conflicts at the root, a request claims all keys
+	maxClaims  = 32 // that the root lists one by one
+	claimTries = 3  // after so many conflicts at the root, a request claims all keys
 )
-
-// ErrOlderMember says that a member may run 0.5.0 or earlier, and so ignore a claim in the root.
-var ErrOlderMember = errors.New("a member may ignore the claims in the root")
 
 // ClaimedKeys names the keys that Claims.Delete leaves, each by the revision of its last write. It never forgets one.
 type ClaimedKeys struct {
@@ -51,8 +46,6 @@ func (c Claims) Add(key *sdk.Key) error {
 	tries := 0
 	return c.store.Update(ctx, func(root *Root) error {
 		switch {
-		case root.level < claimsLevel:
-			return ErrOlderMember
 		case root.Claims.has(key.Modified):
 			return ErrUnchanged
 		case tries >= claimTries: // one write serves the whole crowd
@@ -66,8 +59,6 @@ func (c Claims) Add(key *sdk.Key) error {
 }
 
 // Delete deletes a key unless it has changed or is claimed. The caller checks that its client may delete the key.
-//
-// The delete depends on the root at every feature level, because the level can rise before the cluster applies it.
 func (c Claims) Delete(ctx context.Context, key *sdk.Key) error {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()

@@ -31,9 +31,6 @@ func prepareRoot(ctx context.Context, host sdk.Host, config Config) (sdk.Stat, e
 		case err == nil:
 			err = adoptRoot(ctx, super, path, &node)
 		}
-		if errors.Is(err, sdk.CodeUnimplemented) && !errors.As(err, new(*sdk.Refusal)) {
-			err = errors.New("the cluster needs feature level 3, which 'grove member upgrade' turns on")
-		}
 		if err != nil {
 			return sdk.Stat{}, err
 		}

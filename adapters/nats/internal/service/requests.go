@@ -145,8 +145,6 @@ func (h *handler) failureOf(err error) *failure {
 		return &failure{sdk.CodeConnectionLoss, err.Error()}
 	case h.account && code == sdk.CodeNoAuth && !explained: // the core says why it refuses an account, so the grant has refused
 		return &failure{code, code.Error() + ": NATS clients may write only within nats.writes, and outside Grove's own nodes"}
-	case code == sdk.CodeUnimplemented:
-		return &failure{code, "the request needs feature level 3, which 'grove member upgrade' turns on"}
 	case code == sdk.CodeSystemError:
 		if status, failed := h.host.Status(h.ctx); failed == nil && status.Shortage() != "" {
 			return &failure{code, code.Error() + ": " + status.Shortage()}

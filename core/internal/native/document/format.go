@@ -28,18 +28,17 @@ type formatSpec struct {
 	name   string
 	parser func(Format) (parseFunc, error)
 	size   int // limit of a document, in bytes
-	level  int // the feature level from which all members can read the format
 }
 
 // formats lists all formats. A new format needs a feature level that no earlier release supports.
 var formats = []formatSpec{
-	{"", fixed(parseJSONOrYAML), maxSize, 1},
-	{"json", fixed(named("JSON", schema.ParseJSON)), maxSize, 3},
-	{"yaml", fixed(named("YAML", parseYAML)), maxSize, 3},
-	{"yaml-documents", fixed(named("YAML", parseYAMLDocuments)), maxSize, 6},
-	{"toml", fixed(named("TOML", parseTOML)), maxSmallSize, 6},
-	{"properties", fixed(named("Java properties", parseProperties)), maxSmallSize, 6},
-	{"protobuf", protobufParser, maxSmallSize, 6},
+	{"", fixed(parseJSONOrYAML), maxSize},
+	{"json", fixed(named("JSON", schema.ParseJSON)), maxSize},
+	{"yaml", fixed(named("YAML", parseYAML)), maxSize},
+	{"yaml-documents", fixed(named("YAML", parseYAMLDocuments)), maxSize},
+	{"toml", fixed(named("TOML", parseTOML)), maxSmallSize},
+	{"properties", fixed(named("Java properties", parseProperties)), maxSmallSize},
+	{"protobuf", protobufParser, maxSmallSize},
 }
 
 func (f Format) spec() (formatSpec, error) {
@@ -53,12 +52,6 @@ func (f Format) spec() (formatSpec, error) {
 		}
 	}
 	return formatSpec{}, fmt.Errorf("format: %.40q is not one of %v", f.Name, names)
-}
-
-// Level returns the feature level that a cluster needs for the format.
-func (f Format) Level() (int, error) {
-	spec, err := f.spec()
-	return spec.level, err
 }
 
 // Check refuses an unknown format, and keys that it lacks or would ignore.

@@ -128,12 +128,3 @@ func (d *dialect) firstIssue(issues *cel.Issues) error {
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
-
-// NeedsLevel4 reports whether an expression is right, and uses something that release 0.3.0 lacks. Call [CheckTypes] first.
-func NeedsLevel4(text string) bool {
-	if _, err := level3.check(text, cel.BoolType); err == nil {
-		return false
-	}
-	_, err := level4.check(text, cel.BoolType)
-	return err == nil
-}

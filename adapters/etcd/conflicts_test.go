@@ -1,51 +1,21 @@
 package etcd_test
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
-// level is the feature level at which a frontend believes its cluster to be.
-type level int
-
-func atEachLevel(t *testing.T, story func(*testing.T, level)) {
-	t.Parallel()
-	for _, at := range []level{3, 4} {
-		t.Run(fmt.Sprint("level ", at), func(t *testing.T) {
-			t.Parallel()
-			simtest.Run(t, func(t *testing.T) { story(t, at) })
-		})
-	}
-}
-
-func (at level) host(node *core.Node) sdk.Host {
-	if at == 3 {
-		return withoutOpKeys{node}
-	}
-	return node
-}
-
-type withoutOpKeys struct{ *core.Node }
-
-func (h withoutOpKeys) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
-	status, err := h.Node.KeyStatus(ctx, root)
-	status.Evaluates, status.FeatureLevel = false, 3
-	return status, err
-}
-
 // Clients of two frontends overwrite one key. Each reply must show the value that its own write has replaced.
 func TestRepliesShowTheRevisionBeforeTheirWrite(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, at level) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
 		node := openNode(t)
-		frontends := []*frontend{serve(t, at.host(node), nil), serve(t, at.host(node), nil)}
+		frontends := []*frontend{serve(t, node, nil), serve(t, node, nil)}
 		frontends[0].put("/k", "", 0)
 		var clients sync.WaitGroup
 		for i := range 8 {
