@@ -842,6 +842,47 @@ func TestARuleSeesKeysByItsEdition(t *testing.T) {
 	}
 }
 
+// parentEngine takes a second to load a module. The module refuses the name Bad, and asks for parents if its code says so.
+type parentEngine struct{}
+
+type parentModule struct {
+	judge
+	asks bool
+}
+
+func (m parentModule) SeesParents() bool { return m.asks }
+
+func (parentEngine) Load(_ context.Context, m sdk.Module) (sdk.Validator, error) {
+	time.Sleep(time.Second)
+	return parentModule{asks: string(m.Code) == "asks", judge: func(w sdk.Write) error {
+		if slices.ContainsFunc(w.Ops, func(op sdk.WriteOp) bool { return strings.HasSuffix(op.Path, "/Bad") }) {
+			return &sdk.Rejection{Code: sdk.CodeBadArguments, Reason: "bad name"}
+		}
+		return nil
+	}}, nil
+}
+
+// A stored module is renewed. A put then arrives at a member that is still loading the module.
+func TestAModuleSeesParentsOnlyIfItAsks(t *testing.T) {
+	for code, asks := range map[string]bool{"asks": true, "plain": false} {
+		simulate(t, func(t *testing.T) {
+			cluster := openCluster(t, parentEngine{})
+			c, other := openKeys(t, cluster.nodes[0]), openClient(t, cluster.nodes[1], sdk.Login{})
+			c.install("r", code, "/etcd/s/*")
+			stored := string(c.must(get("/grove/validators/r")).Result.Data)
+			m := c.pipeline(set("/grove/validators/r", `{"edition": 2, `+stored[1:]))[0]
+			if m.Code != sdk.OK || (len(m.Result.Warnings) == 0) != asks {
+				t.Errorf("%s: the renewal gives %v with the warnings %v", code, m.Code, m.Result.Warnings)
+			}
+			other.must(sdk.Op{Kind: sdk.OpSync, Path: "/"})
+			m = other.pipeline(onKeys(putKey("/s/Bad/key", "1")))[0]
+			if (m.Code != sdk.OK) != asks {
+				t.Errorf("%s: the put gives %v", code, m.Code)
+			}
+		})
+	}
+}
+
 func TestAParentBecomesAKeyWithALease(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := openKeys(t, openNode(t, Config{ID: "n1"}))

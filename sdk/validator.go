@@ -85,7 +85,7 @@ type WriteOp struct {
 	ParamsPath string
 
 	// Key reports that the operation creates, sets or deletes a key of etcd, so that empty data is a value too. It is false
-	// under a rule of edition 1, and for the key NAME/LEASE of a lock or an election. It is also true for the empty
+	// under an outdated rule, and for the key NAME/LEASE of a lock or an election. It is also true for the empty
 	// file of an import: see OpCheckBelow.
 	Key bool
 }

@@ -78,7 +78,17 @@ func newInstance(v *Validator, c *claim) (in *instance, err error) {
 	if err := in.reserveBuffer(abi.BufferSize, startFuel); err != nil {
 		return in, err
 	}
-	return in, in.configure(v)
+	if err := in.configure(v); err != nil {
+		return in, err
+	}
+	if f := in.module.ExportedFunction(abi.ExportSeesParents); f != nil {
+		answer, err := in.call(f, startFuel)
+		if err != nil {
+			return in, fmt.Errorf("%s: %w", abi.ExportSeesParents, err)
+		}
+		v.parents.Store(uint32(answer) != 0)
+	}
+	return in, nil
 }
 
 // start runs the module's start function, if it has one, on the fuel that was built in for it.

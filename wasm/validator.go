@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
@@ -32,6 +33,7 @@ type Validator struct {
 	release  func() error // of the module
 	lines    *lines
 	held     held
+	parents  atomic.Bool // see SeesParents
 
 	pool    *pool
 	places  chan struct{} // has a token for each running call, and room for as many as instances are allowed
@@ -72,6 +74,9 @@ func (v *Validator) Imports(name string) bool {
 func (v *Validator) NeedsSettings() bool {
 	return v.compiled.ExportedFunctions()[abi.ExportNeedsSettings] != nil
 }
+
+// SeesParents reports whether the module has asked for parents with [abi.ExportSeesParents].
+func (v *Validator) SeesParents() bool { return v.parents.Load() }
 
 // Validate judges the write: nil admits it, a *sdk.Rejection refuses it, and a *Fault says that the module failed.
 // It waits for an instance and its memory until ctx ends; a call under way is ended by its fuel alone.

@@ -154,7 +154,7 @@ func TestEtcdKeysAreOrdinaryNodes(t *testing.T) {
 	s.write("koanf.yaml", withEtcd)
 	s.start()
 	kv := s.etcdClient(nil)
-	s.expect(s.grove("validator", "install", "ttl", "--edition", "2", "--format=json", "--path", "/etcd/app/*", "--cel", "new.ttl >= 20", "--message", "ttl is below 20",
+	s.expect(s.grove("validator", "install", "ttl", "--format=json", "--path", "/etcd/app/*", "--cel", "new.ttl >= 20", "--message", "ttl is below 20",
 		"--auth", "admin:secret"), `^[^:]*$|installed`)
 	s.grove("history", "on", "/etcd/app", "--auth", "admin:secret")
 

@@ -26,6 +26,7 @@ type call struct {
 	singleOp [1]sdk.WriteOp
 	singleAt [1]int
 
+	unloaded error  // why await has failed
 	failedOp int    // the first operation of write on which the validator has failed
 	trace    string // of that failure
 
@@ -38,13 +39,21 @@ type call struct {
 	fills   []filling
 }
 
-// run has the validator judge the write. It returns nil, a *sdk.Rejection, errEarly, or why the validator has failed.
-func (c *call) run(ctx context.Context) error {
+// await waits until the validator is loaded. A call waits only once.
+func (c *call) await(ctx context.Context) error {
 	timeout := denyWait
 	if c.rule.allowsOnError() {
 		timeout = allowWait
 	}
-	if err := c.rule.await(ctx, timeout); err != nil {
+	if c.unloaded == nil {
+		c.unloaded = c.rule.await(ctx, timeout)
+	}
+	return c.unloaded
+}
+
+// run has the validator judge the write. It returns nil, a *sdk.Rejection, errEarly, or why the validator has failed.
+func (c *call) run(ctx context.Context) error {
+	if err := c.await(ctx); err != nil {
 		return err
 	}
 	if err := c.prepare(); err != nil {

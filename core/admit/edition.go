@@ -7,87 +7,52 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/grove-coordination/grove/core/internal/native"
 	"github.com/grove-coordination/grove/core/internal/native/expression"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// NewestEdition is the edition of new rules without a module. A stored rule keeps its edition, and so its verdicts.
-//
-// Edition 1 is the meaning of release 0.5.0. In edition 2, an expression about fields refuses a value that is no object, and
-// a rule sees etcd's keys as etcd's clients do.
+// NewestEdition is the value of the key edition in every new rule. A stored rule without that value keeps its verdicts: it
+// sees etcd's keys as plain nodes, and its expressions read a value that is no object as an object without fields.
 const NewestEdition = 2
 
 func (r *Rule) isEdition2() bool { return r.Edition >= 2 }
 
 func (r *Rule) checkEdition() error {
 	if r.Edition < 0 || r.Edition > NewestEdition {
-		return fmt.Errorf("edition: this release has the editions 1 to %d, and not %d", NewestEdition, r.Edition)
+		return fmt.Errorf("edition: %d is unknown: leave it out", r.Edition)
 	}
 	return nil
 }
 
-// Outdated returns what the rule does in edition 1 and not in the newest one, or "". The roots are those of etcd's keys.
-func (r *Rule) Outdated(roots ...string) string { return r.outdated(r.usage(), roots) }
+// Outdated returns what a stored rule does differently from a new rule, or "". The roots are those of etcd's keys.
+func (r *Rule) Outdated(roots ...string) string { return r.outdated(r.usage, roots) }
 
-func (r *Rule) outdated(uses expression.Usage, roots []string) string {
+func (r *Rule) outdated(usage func() expression.Usage, roots []string) string {
+	if r.isEdition2() {
+		return ""
+	}
 	var ways []string
-	if uses.NonObjects {
-		ways = append(ways, "reads a value that is no object as one without fields")
+	if usage().NonObjects {
+		ways = append(ways, "reads a value that is no object as an object without fields")
 	}
-	judges := slices.ContainsFunc(roots, r.judgesKeys)
-	meets := judges || slices.ContainsFunc(roots, r.namesKeys)
-	if meets && r.Kind() == "module" {
-		return "cannot tell an empty key of etcd from a parent"
-	}
-	if judges {
-		ways = append(ways, r.keyDifferences(uses)...)
-	}
-	if meets && uses.Tree {
-		ways = append(ways, "counts a parent directory as a key of etcd")
+	if slices.ContainsFunc(roots, r.judgesKeys) || slices.ContainsFunc(roots, r.namesKeys) {
+		ways = append(ways, "cannot tell an empty etcd key from a parent node")
 	}
 	return strings.Join(ways, ", and ")
 }
 
-// keyDifferences returns what the rule does with writes of etcd's keys only in edition 1.
-func (r *Rule) keyDifferences(uses expression.Usage) (ways []string) {
-	creates, sets := r.hasKind("create"), r.hasKind("set")
-	if uses.Metadata && (creates || r.hasKind("delete")) {
-		ways = append(ways, "checks the parent directories of etcd's keys")
+// losesParents reports whether a rule in force could refuse a parent of etcd's keys that its successor does not see.
+func (d *Door) losesParents(was *active, next *Rule) bool {
+	if was.isEdition2() || !next.isEdition2() || was.judgesOnlyData() || !slices.ContainsFunc(d.keyRoots(), was.judgesKeys) {
+		return false
 	}
-	if uses.New && (creates || sets) {
-		ways = append(ways, "accepts a key of etcd with an empty value unchecked (locks work in both editions)")
-	} else if uses.Old {
-		ways = append(ways, "ignores the old value of a key of etcd if it is empty")
-	}
-	if ways == nil && (creates != sets || creates && r.Builtin == "naming") {
-		ways = append(ways, "treats a new key of etcd as a set if other keys are below it")
-	}
-	return ways
+	next.space = was.space
+	successor := active{Rule: next, loading: d.candidate(next)} // checkRules has loaded it
+	return !successor.seesParent("")
 }
 
-// usage returns what the validator looks at. It compiles the expressions.
-func (r *Rule) usage() expression.Usage {
-	uses := expression.UsageOf(r.expressions())
-	switch r.Builtin {
-	case "":
-		uses.New = uses.New || r.Schema != nil
-	case "typed", "json-schema":
-		uses.New = true
-	case "monotonic":
-		uses.New, uses.Metadata = true, true
-	case "references":
-		uses.Tree, uses.Metadata = true, true
-	case "size":
-		v, _ := native.Load(r.native()) // wrong settings give no verdicts
-		reader, loaded := v.(interface{ Reads() string })
-		uses.Tree = loaded && reader.Reads() == string(ReadsTree)
-	case "naming": // it checks parents in both editions
-	default:
-		uses.Metadata = true
-	}
-	return uses
-}
+// usage returns what the expressions look at. It compiles them.
+func (r *Rule) usage() expression.Usage { return expression.UsageOf(r.expressions()) }
 
 // expressions returns the texts of the keys cel and checks.
 func (r *Rule) expressions() (texts []string) {

@@ -61,7 +61,7 @@ func (d *Door) judge(ctx context.Context, session int64, who []sdk.Identity, op 
 		guards, refusal := d.checkRules(ctx, set, session, who, op)
 		verdict := Verdict{Rules: set.version, Guards: guards, Refusal: refusal}
 		if refusal == nil {
-			verdict.Warnings = d.rootWarnings(who, op)
+			verdict.Warnings = d.rootWarnings(set, who, op)
 		}
 		var j *judgement
 		if rules := set.concerning(op); refusal == nil && slices.ContainsFunc(rules, func(r *active) bool { return r.touches(op) }) {
@@ -159,7 +159,7 @@ func (j *judgement) ask(ctx context.Context, rule *active, filling bool) (reject
 	}
 	if rule.isEdition2() {
 		c.view.keys = j.door.keys
-		c.showKeys()
+		c.showKeys(ctx)
 	}
 	if len(c.at) == 0 || c.view.err != nil {
 		return nil, errors.Is(c.view.err, errEarly)

@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -47,18 +48,15 @@ func matchesBelow(pattern, root string) bool {
 // tellOfKeys adds to the status of a rule what depends on the roots of etcd's keys.
 func (d *Door) tellOfKeys(r *active, who []sdk.Identity, status *RuleStatus) {
 	roots := d.keyRoots()
-	if !r.isEdition2() {
-		status.Outdated = r.outdated(r.traits.usage(), roots)
-		status.Updatable = status.Outdated != ""
-	}
+	status.Outdated = r.outdated(r.traits.usage, roots)
 	forgotten := d.forgottenRoot(r.Rule, who, roots, false)
 	if forgotten != "" {
-		status.Weak, status.WantStrict = forgotten, false
+		status.Weak, status.Upgradable = forgotten, false
 	}
 }
 
-// rootWarnings returns a warning for each rule in a write that forgets etcd's root.
-func (d *Door) rootWarnings(who []sdk.Identity, write *sdk.Op) (warnings []sdk.Warning) {
+// rootWarnings returns a warning for each rule in a write that forgets etcd's root, or stops checking the parents below it.
+func (d *Door) rootWarnings(set *ruleset, who []sdk.Identity, write *sdk.Op) (warnings []sdk.Warning) {
 	parts := 1
 	if write.Kind == sdk.OpMulti {
 		parts = len(write.Ops)
@@ -74,6 +72,9 @@ func (d *Door) rootWarnings(who []sdk.Identity, write *sdk.Op) (warnings []sdk.W
 			continue
 		}
 		reason := d.forgottenRoot(rule, who, d.keyRoots(), true)
+		if slices.ContainsFunc(set.rules, func(was *active) bool { return was.Name == rule.Name && d.losesParents(was, rule) }) {
+			reason = "the rule no longer sees the parent nodes of etcd keys: to check their names, match the keys below them"
+		}
 		if reason != "" {
 			warnings = append(warnings, sdk.Warning{Validator: rule.Name, Reason: reason, Op: place, Path: path})
 		}
@@ -139,17 +140,31 @@ func (r *Rule) mayBeOtherKind(op *sdk.Op) bool {
 	return r.hasKind("create")
 }
 
-// JudgesParent reports whether the rule sees the create of a parent of etcd's keys in edition 2. A parent counts as a
-// child, and its name is a part of each key below it, except for the folder of the keys without a leading slash.
-func (r *Rule) JudgesParent(path string) bool {
-	return r.Builtin == "size" || r.Builtin == "naming" && !strings.HasSuffix(path, "/%-")
+// JudgesParent reports whether a rule in force sees the create of a parent of etcd's keys, if its paths match.
+func (d *Door) JudgesParent(path string) bool {
+	return slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return r.seesParent(path) })
+}
+
+// seesParent reports whether the validator sees the create of a parent of etcd's keys. A parent counts as a child, and its
+// name is a part of each key below it, except for the folder of the keys without a leading slash.
+func (r *active) seesParent(path string) bool {
+	asks := r.Builtin == "naming"
+	if r.Module != "" && r.done() {
+		module, ok := r.validator.(interface{ SeesParents() bool })
+		asks = ok && module.SeesParents()
+	}
+	return r.Builtin == "size" || asks && !strings.HasSuffix(path, "/%-")
+}
+
+// showsParent is seesParent that waits for a module. If the module does not load, on_error decides about the parent.
+func (c *call) showsParent(ctx context.Context, path string) bool {
+	return c.rule.Module != "" && c.await(ctx) != nil || c.rule.seesParent(path)
 }
 
 // keyOps turns the operations of one write on nodes into those on keys. The first value of a parent creates a key, null data
 // deletes one, and a parent comes and goes unseen.
 type keyOps struct {
-	rule    *active
-	view    *view
+	*call
 	written map[string]writtenKey // by the operations so far; nil unless the write is a multi
 }
 
@@ -161,8 +176,8 @@ type writtenKey struct {
 }
 
 // showKeys replaces the operations of the call by those on keys, of which none may be left.
-func (c *call) showKeys() {
-	k := keyOps{rule: c.rule, view: &c.view}
+func (c *call) showKeys(ctx context.Context) {
+	k := keyOps{call: c}
 	ops := c.write.Ops
 	for place, i := 0, 0; i < len(ops); place++ {
 		op := part(c.op, place)
@@ -177,7 +192,7 @@ func (c *call) showKeys() {
 		if k.written == nil && c.write.Multi {
 			k.written = make(map[string]writtenKey)
 		}
-		if shown != nil && !k.translate(op, shown) {
+		if shown != nil && !k.translate(ctx, op, shown) {
 			shown.Kind = sdk.OpCheck // which changes nothing
 		}
 		k.note(op, shown)
@@ -194,12 +209,12 @@ func (c *call) showKeys() {
 }
 
 // translate changes what the rule is shown of an operation. It reports false if the rule does not see it.
-func (k *keyOps) translate(op *sdk.Op, shown *sdk.WriteOp) bool {
+func (k *keyOps) translate(ctx context.Context, op *sdk.Op, shown *sdk.WriteOp) bool {
 	switch change := op.Kind.Info().Change; {
 	case change == sdk.ACLChanged:
 		return true
 	case change == sdk.Created && op.Data == nil: // the server makes no parent in these modes
-		return k.rule.JudgesParent(op.Path) || op.Mode.Sequential() || op.Mode.Ephemeral() || op.Mode.TTL()
+		return op.Mode.Sequential() || op.Mode.Ephemeral() || op.Mode.TTL() || k.showsParent(ctx, op.Path)
 	case change == sdk.Deleted && op.Lease > 0 && k.written[op.Path].created != nil: // as for any new key with a lease
 		created := k.written[op.Path].created
 		created.Kind, created.Mode = sdk.OpCreateTTL, sdk.ModeTTL
@@ -366,7 +381,7 @@ func (s *keySearch) lastWrite(path string) *sdk.Op {
 	return nil
 }
 
-// lockName matches the last part of the key of a lock or an election: the ID of its lease. Release 0.5.0 adds a suffix.
+// lockName matches the last part of the key of a lock or an election: the ID of its lease. A stored key can have a suffix.
 var lockName = regexp.MustCompile(`^([1-9a-f][0-9a-f]{0,15})(?:-hold-[0-9a-f]{16})?$`)
 
 // leasedNodes is implemented by KeyNodes that know the leases of their nodes.

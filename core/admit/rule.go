@@ -77,7 +77,7 @@ type Rule struct {
 	Params string  `json:"params,omitempty"` // the path of a node; {1}, {2} stand for the components of the written path
 
 	Ratchet bool `json:"ratchet,omitempty"` // spare the faults in what a set does not change
-	Strict  bool `json:"strict,omitempty"`  // enforce what release 0.3.0 has ignored; see [Rule.Weaknesses]
+	Strict  bool `json:"strict,omitempty"`  // the commands set it where it matters; see [Rule.Weaknesses]
 
 	// The format protobuf needs these two.
 	Descriptors []byte `json:"descriptors,omitempty"`  // a FileDescriptorSet

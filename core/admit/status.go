@@ -24,10 +24,9 @@ type RuleStatus struct {
 	Ready   bool     `json:"ready"`
 	Error   string   `json:"error,omitempty"`
 
-	Weak       string `json:"weak,omitempty"`        // how the rule checks less than it seems to
-	WantStrict bool   `json:"want_strict,omitempty"` // the key strict would end that
-	Outdated   string `json:"outdated,omitempty"`    // what it does only because it has an earlier edition
-	Updatable  bool   `json:"updatable,omitempty"`   // it is outdated, and the feature level allows the newest edition
+	Weak       string `json:"weak,omitempty"`       // how the rule checks less than it seems to
+	Upgradable bool   `json:"upgradable,omitempty"` // 'grove validator upgrade NAME' would end that
+	Outdated   string `json:"outdated,omitempty"`   // see Rule.Outdated
 
 	Calls    int64            `json:"calls"`    // writes that it was asked about
 	Denied   int64            `json:"denied"`   // that it refused
@@ -83,7 +82,7 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 		status := r.status(time.Now())
 		if status.Ready {
 			hidden := d.hiddenHash(r)
-			status.Weak, status.WantStrict = cmp.Or(hidden, status.Weak), status.WantStrict && hidden == ""
+			status.Weak, status.Upgradable = cmp.Or(hidden, status.Weak), status.Upgradable && hidden == ""
 			d.tellOfKeys(r, who, &status)
 		}
 		if r.space == "" && len(set.spaces) > 0 && !sdk.IsSuper(who) || r.space != "" && !d.mayReadAll(who, r.within) {
@@ -132,7 +131,7 @@ func (r *active) tellModule(status *RuleStatus) {
 		status.Error = r.err.Error()
 		return
 	}
-	status.Weak, status.WantStrict = r.weakness()
+	status.Weak, status.Upgradable = r.weakness()
 	if v, ok := r.validator.(sized); ok {
 		status.Instances, status.Memory = v.Instances()
 	}

@@ -2,6 +2,7 @@ package admit
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/grove-coordination/grove/core/internal/native"
@@ -46,6 +47,16 @@ func (r *Rule) firstWeakness() func() (text string, strict bool) {
 		}
 		return fmt.Sprintf("%s (and %d more)", all[0], len(all)-1), strict
 	})
+}
+
+// HasBrokenValidations reports whether the server would refuse the rule for the x-kubernetes-validations in its schema.
+func (r *Rule) HasBrokenValidations() bool {
+	const keyword = "x-kubernetes-validations"
+	if !strings.Contains(string(r.Schema), keyword) {
+		return false
+	}
+	_, err := native.Load(r.native())
+	return err != nil && strings.Contains(err.Error(), keyword)
 }
 
 // Mismatches returns one line for each name or type in the rule that data of its format never has. Unlike

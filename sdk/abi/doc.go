@@ -10,6 +10,7 @@
 //	grove_validate(request i32, size i32) -> i64 0 accepts the write, else address<<32 | size of a verdict
 //	grove_configure(text i32, size i32) -> i64   optional: gets the settings; 0, or a verdict that refuses them
 //	grove_needs_settings()                       optional: a rule without settings is refused; it is never called
+//	grove_sees_parents() -> i32                  optional: called after the settings; 1 asks for the creates of etcd's parents
 //	_initialize()                                optional: called once, before all others
 //
 // The host calls one function at a time. It asks for a buffer of [BufferSize] bytes once, and for another one only when a
@@ -26,7 +27,7 @@
 // import costs 1000 fuel, and one more for each byte of the path and of the answer, even if the answer does not fit. The
 // number of nodes that a module may read for one write is limited. A call that reads more has failed, whatever it returns.
 //
-// A module that imports one of the following needs feature level 4. op is the index of an operation in the request.
+// A module can also import the following. op is the index of an operation in the request.
 //
 //	warn(op i32, text i32, size i32)                               tells the client something if the write succeeds
 //	fill(op i32, data i32, size i32)                               replaces the data of a create or a set

@@ -19,8 +19,11 @@ const (
 	ExportInitialize = "_initialize"
 )
 
-// ExportNeedsSettings marks a module that cannot work without settings. Release 0.7.0 ignores the mark.
+// ExportNeedsSettings marks a module that cannot work without settings.
 const ExportNeedsSettings = "grove_needs_settings"
+
+// ExportSeesParents tells whether a module validates the creates of the parent nodes of etcd's keys.
+const ExportSeesParents = "grove_sees_parents"
 
 // What a module may import, beside functions of WASI.
 const (
@@ -31,7 +34,7 @@ const (
 	ModuleWASI     = "wasi_snapshot_preview1"
 )
 
-// A module that imports one of these functions of ModuleGrove needs feature level 4.
+// More functions of ModuleGrove.
 const (
 	ImportWarn          = "warn"
 	ImportFill          = "fill"

@@ -24,6 +24,14 @@ func validate(request, size int32) int64 { return place(current.validate(lent(re
 //go:wasmexport grove_configure
 func configure(settings, size int32) int64 { return place(current.configure(lent(settings, size))) }
 
+//go:wasmexport grove_sees_parents
+func seesParents() int32 {
+	if registered.parents {
+		return 1
+	}
+	return 0
+}
+
 // lent is what the host has written: a part of the buffer it asked for.
 func lent(at, size int32) []byte {
 	offset := uint32(at) - address(current.buffer)

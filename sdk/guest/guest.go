@@ -10,6 +10,7 @@ import (
 var registered struct {
 	validate  func(*sdk.Write) error
 	configure func([]byte) error
+	parents   bool
 }
 
 // Validate registers the function that judges writes. It is called from an init function, once. Nil admits the
@@ -46,6 +47,10 @@ func Configure(take func(settings []byte) error) {
 	registered.configure = take
 }
 
+// SeeParents asks for the creates of the parent nodes of etcd's keys, which a validator does not see otherwise. A parent has
+// no data, and its Key is false. Call SeeParents from an init function, or from the function that takes the settings.
+func SeeParents() { registered.parents = true }
+
 // Reject is a refusal with a reason that people can read, for ZooKeeper clients BADARGUMENTS.
 func Reject(reason string) error {
 	return &sdk.Rejection{Code: sdk.CodeBadArguments, Reason: reason}
@@ -56,7 +61,7 @@ func Reject(reason string) error {
 func Log(line string) { log(line) }
 
 // Params returns the node with the rule's parameters for write.Ops[op], or nil if the rule has none. In a module the field
-// Params is not set, so that only a module that calls this function needs feature level 4.
+// Params is not set, because the module asks the server for the node.
 func Params(write *sdk.Write, op int) *sdk.Node { return params(write, op) }
 
 // After returns the tree as the write would leave it, or nil unless the rule reads the tree. In a module the field After is

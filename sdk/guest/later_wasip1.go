@@ -6,7 +6,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// This file has the imports that need feature level 4. The linker leaves out those that a validator does not call.
+// This file has the imports that few validators need. The linker leaves out those that a validator does not call.
 
 // hostListener passes the calls of sdk.Write.Warn and sdk.Write.Fill to the host.
 type hostListener struct{}

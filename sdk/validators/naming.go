@@ -22,7 +22,7 @@ func Naming(settings []byte) (Validator, error) {
 		return Validator{}, err
 	}
 	names, err := regexp.Compile("^(?:" + pattern + ")$")
-	return Validator{Reads: "none", Judge: Each(func(op *sdk.WriteOp) string {
+	return Validator{Reads: "none", Parents: true, Judge: Each(func(op *sdk.WriteOp) string {
 		_, name := sdk.SplitPath(op.Path)
 		if op.Mode.Sequential() {
 			name += anyCounter

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/guest"
 )
 
 // none stands for a limit that is not one.
@@ -32,7 +33,7 @@ func Size(settings []byte) (Validator, error) {
 	}
 	list, err := parseLimits(string(settings))
 	if slices.ContainsFunc(list, func(l limit) bool { return l.children != none }) {
-		return Validator{Reads: "tree", Judge: list.judge}, err
+		return Validator{Reads: "tree", Parents: true, Judge: list.judge}, err
 	}
 	return Validator{Reads: "none", Judge: Each(list.data)}, err
 }
@@ -90,11 +91,15 @@ func (list limits) judge(write *sdk.Write) error {
 			growth[parent(write.Ops[i].Path)] += by
 		}
 	}
-	keys, _ := write.After.(keyTree)
+	after := guest.After(write)
+	keys, _ := after.(keyTree)
 	counted := make(map[string]bool)
 	return Each(func(op *sdk.WriteOp) string {
 		if keys != nil && keys.HoldsKeys(parent(op.Path)) {
 			return cmp.Or(list.data(op), list.branches(write.Tree, keys, op, counted))
+		}
+		if keys == nil && after != nil && op.Key {
+			return cmp.Or(list.data(op), list.branches(write.Tree, moduleTree{after}, op, counted))
 		}
 		return cmp.Or(list.data(op), list.children(write.Tree, op, growth))
 	})(write)
@@ -105,6 +110,13 @@ type keyTree interface {
 	sdk.Tree
 	HoldsKeys(folder string) bool
 }
+
+// moduleTree is the keyTree of a module, which does not know the root of the keys. Only folders that gain a child count, so
+// it does no harm to look above the root.
+type moduleTree struct{ sdk.Tree }
+
+// HoldsKeys implements keyTree.
+func (moduleTree) HoldsKeys(folder string) bool { return folder != "/" }
 
 // branches works like children among etcd's keys. A new key can add a child to each folder above it.
 func (list limits) branches(before sdk.Tree, after keyTree, op *sdk.WriteOp, counted map[string]bool) string {

@@ -19,14 +19,24 @@ type Validator struct {
 	Judge func(write *sdk.Write) error
 	// Reads is what the rule must show to Judge besides the write: none, old or tree.
 	Reads string
+	// Parents asks for the creates of the parent nodes of etcd's keys. See [guest.SeeParents].
+	Parents bool
 }
 
 // Serve makes a WebAssembly module run the validator that build makes of the rule's settings. Call it from an init function.
 // If the validator needs settings and the rule has none, the module refuses every write and says why.
 func Serve(build func(settings []byte) (Validator, error)) {
-	current, missing := build(nil)
+	var current Validator
+	var missing error
+	configure := func(settings []byte) {
+		current, missing = build(settings)
+		if current.Parents {
+			guest.SeeParents()
+		}
+	}
+	configure(nil)
 	guest.Configure(func(settings []byte) error {
-		current, missing = build(append([]byte{}, settings...))
+		configure(append([]byte{}, settings...))
 		return missing
 	})
 	guest.Validate(func(write *sdk.Write) error {

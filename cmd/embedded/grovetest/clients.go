@@ -51,7 +51,8 @@ func (c *Cluster) InstallRule(ctx context.Context, name, rule string, module []b
 		code = rules.NewModule(module)
 		named.Module = code.Digest
 	}
-	rules.SetEdition(&named.Rule, named.Edition)
+	vetting := rules.Vetting{Edition: named.Edition}
+	vetting.Check(&named.Rule)
 	session, err := client.Dial(ctx, c.ClientConfig())
 	if err != nil {
 		return err

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -179,17 +178,6 @@ func (a *AdminClient) isSameServer(status *ServerStatus) bool {
 	return a.conn.Servers == DefaultServers
 }
 
-// Denials returns the latest writes that the server's validators refused, the newest last.
-func (a *AdminClient) Denials(ctx context.Context) ([]sdk.Denial, error) {
-	address, err := a.Locate(ctx)
-	if err != nil {
-		return nil, err
-	}
-	denials := []sdk.Denial{}
-	err = a.GetJSON(ctx, address, "/validators/denials", &denials)
-	return denials, err
-}
-
 // GetJSONWithLogin is GetJSON for a page that depends on the user.
 func (a *AdminClient) GetJSONWithLogin(ctx context.Context, address, path string, into any) error {
 	resp, err := a.GetWithLogin(ctx, address, path)
@@ -199,43 +187,19 @@ func (a *AdminClient) GetJSONWithLogin(ctx context.Context, address, path string
 	return decodePage(resp, into)
 }
 
-// ErrNoDenialCounts says that the server has no counts of audit mode.
-var ErrNoDenialCounts = errors.New("the server runs an earlier release, which does not count denials")
-
 // DenialCounts returns the counts of audit mode that the login may see.
 func (a *AdminClient) DenialCounts(ctx context.Context) (all sdk.DenialCounts, err error) {
-	var resp *http.Response
-	err = a.Await(ctx, func(address string) (err error) {
-		resp, err = a.GetWithLogin(ctx, address, "/validators/denials/counts")
-		return err
+	err = a.Await(ctx, func(address string) error {
+		return a.GetJSONWithLogin(ctx, address, "/validators/denials/counts", &all)
 	})
-	if err != nil {
-		return all, err
-	}
-	if resp.StatusCode == http.StatusNotFound {
-		resp.Body.Close()
-		return all, ErrNoDenialCounts
-	}
-	err = decodePage(resp, &all)
 	return all, err
 }
 
 // ClusterDenials returns the latest writes that the validators of all members refused. It has the reasons that the
-// login may see. A server of release 0.2.0 or before lists only its own.
+// login may see.
 func (a *AdminClient) ClusterDenials(ctx context.Context) (all sdk.ClusterDenials, err error) {
-	var resp *http.Response
-	err = a.Await(ctx, func(address string) (err error) {
-		resp, err = a.GetWithLogin(ctx, address, "/validators/denials/cluster")
-		return err
+	err = a.Await(ctx, func(address string) error {
+		return a.GetJSONWithLogin(ctx, address, "/validators/denials/cluster", &all)
 	})
-	if err != nil {
-		return all, err
-	}
-	if resp.StatusCode == http.StatusNotFound {
-		resp.Body.Close()
-		all.Denials, err = a.Denials(ctx)
-		return all, err
-	}
-	err = decodePage(resp, &all)
 	return all, err
 }

@@ -33,14 +33,12 @@ func NewEnv(stdin io.Reader, stdout, stderr io.Writer) *Env {
 func (c *Connection) Note(text string) { fmt.Fprintln(c.stderr, "note:", text) }
 
 // Action returns a cobra RunE function that calls body in a new session, within --timeout. An error of body counts as a
-// failed operation, and gets the validator's reason if a validator refused a write.
+// failed operation.
 func (e *Env) Action(body func(ctx context.Context, c *client.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		ctx, cancel := timeout.With(cmd.Context(), e.Conn.Timeout)
 		defer cancel()
-		return Fail(e.WithClient(ctx, func(c *client.Client) error {
-			return e.Admin.ExplainDenial(ctx, c, body(ctx, c, args))
-		}))
+		return Fail(e.WithClient(ctx, func(c *client.Client) error { return body(ctx, c, args) }))
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -109,29 +108,6 @@ func (a *AdminClient) explainCompiling(ctx context.Context, err error) error {
 			return fmt.Errorf("%w; the server is compiling the module of the rule %s, and a write that waits for it may still happen: "+
 				"if it does not, repeat the command or raise --timeout", err, r.Name)
 		}
-	}
-	return err
-}
-
-// ExplainDenial adds the reason to the error of a write that a server of release 0.2.0 or before has refused. It looks for
-// the session of c in the server's list of denials. If it finds none, or if err has the reason, it returns err unchanged.
-func (a *AdminClient) ExplainDenial(ctx context.Context, c *client.Client, err error) error {
-	code, ok := errors.AsType[sdk.Code](err)
-	if _, explained := errors.AsType[*sdk.Refusal](err); explained || !ok || code != sdk.CodeBadArguments && code != sdk.CodeNoAuth {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
-	defer cancel()
-	denials, _ := a.Denials(ctx)
-	for _, d := range slices.Backward(denials) {
-		if d.Session != c.SessionID() || d.Member != "" { // a server that names itself also gives the client the reason
-			continue
-		}
-		refusal := &sdk.Refusal{Validator: d.Validator, Reason: d.Reason, Path: d.Path, Code: code}
-		if d.Path == sdk.JoinPath(admit.RulesRoot, d.Validator) {
-			refusal.Validator = ""
-		}
-		return fmt.Errorf("%s%w", strings.TrimSuffix(err.Error(), code.Error()), refusal)
 	}
 	return err
 }

@@ -115,9 +115,9 @@ func (c *SubtreeWriter) Run(ctx context.Context, env *Env) error {
 			if len(plan.Refused) > 0 {
 				err = errors.Join(err, c.print(env.Out, plan))
 			}
-			return env.Admin.ExplainDenial(ctx, session, err)
+			return err
 		}
-		return cmp.Or(c.print(env.Out, plan), env.Admin.ExplainDenial(ctx, session, predicted), plan.Incomplete())
+		return cmp.Or(c.print(env.Out, plan), predicted, plan.Incomplete())
 	})
 }
 

@@ -58,7 +58,6 @@ func checkProbes(found *Findings, probes []Probe) {
 	found.okIfNone("memory", "there is memory for more data")
 	found.okIfNone("files", "there are file descriptors for more connections")
 	checkWeakRules(found, probes)
-	checkEditions(found, probes)
 	found.okIfNone("validators", "no validator fails")
 	confirmFrontends(found, probes)
 	noteMixedBuilds(found, probes)
@@ -163,8 +162,8 @@ func checkWeakRules(found *Findings, probes []Probe) {
 				continue
 			case rule.lacksName():
 				help = "grove validator status"
-			case rule.WantStrict:
-				help = "grove validator upgrade " + rule.Name + " --strict"
+			case rule.Upgradable:
+				help = "grove validator upgrade " + rule.Name
 			default:
 				help = "grove validator show " + rule.Name + ", then correct the rule and install it again"
 			}

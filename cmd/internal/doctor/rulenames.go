@@ -11,32 +11,20 @@ const (
 	askAdministrator = "grove doctor, with the login of an administrator"
 )
 
-// ReadableRule holds an entry of the admin port's page /validators, which lists the rules that a login may read.
-type ReadableRule struct {
-	Rule
-	Module string `json:"module"`
-}
-
-// HasRuleAdvice reports whether the member has a weak or an outdated rule.
+// HasRuleAdvice reports whether the member has a weak rule.
 func (p Probe) HasRuleAdvice() bool {
-	return slices.ContainsFunc(p.Rules, func(r Rule) bool { return r.Weak != "" || r.Outdated != "" })
+	return slices.ContainsFunc(p.Rules, func(r Rule) bool { return r.Weak != "" })
 }
 
-// NameRules gives the weak and the outdated rules the names and causes that vitals lack in a cluster with spaces. It marks
-// those that remain without a name as unreadable.
-func (p *Probe) NameRules(readable []ReadableRule) {
+// NameRules gives the weak rules the names and causes that vitals lack in a cluster with spaces. It takes them from the
+// admin port's page /validators, which lists the rules that a login may read, and marks the others as unreadable.
+func (p *Probe) NameRules(readable []Rule) {
 	var named []Rule
 	for _, r := range readable {
 		weak := slices.IndexFunc(p.Rules, func(v Rule) bool { return v.Weak != "" && v.mayBe(r.Name) })
 		if r.Weak != "" && weak >= 0 {
 			p.Rules[weak].Weak = ""
-			named = append(named, Rule{Name: r.Name, Weak: r.Weak, WantStrict: r.WantStrict})
-		}
-		keeps := r.Module != ""
-		outdated := slices.IndexFunc(p.Rules, func(v Rule) bool { return v.Outdated != "" && v.KeepsEdition == keeps && v.mayBe(r.Name) })
-		if r.Outdated != "" && outdated >= 0 {
-			p.Rules[outdated].Outdated = ""
-			named = append(named, Rule{Name: r.Name, Outdated: r.Outdated, Updatable: r.Updatable, KeepsEdition: keeps})
+			named = append(named, Rule{Name: r.Name, Weak: r.Weak, Upgradable: r.Upgradable})
 		}
 	}
 	for i := range p.Rules {

@@ -64,14 +64,11 @@ type Rule struct {
 	Quarantined int64  `json:"quarantined,omitempty"`
 	LastFault   string `json:"last_fault,omitempty"`
 	Weak        string `json:"weak,omitempty"`
-	WantStrict  bool   `json:"want_strict,omitempty"`
-	Outdated    string `json:"outdated,omitempty"`
-	Updatable   bool   `json:"updatable,omitempty"`
+	Upgradable  bool   `json:"upgradable,omitempty"`
 	Failing     bool   `json:"failing,omitempty"`
 	NearLimit   string `json:"near_limit,omitempty"`
 
-	KeepsEdition bool `json:"keeps_edition,omitempty"` // it is outdated, but its module may depend on that; only in /vitals
-	Unreadable   bool `json:"-"`                       // see NameRules
+	Unreadable bool `json:"-"` // see NameRules
 }
 
 // Frontend holds the state of a plugin. Its JSON keys are those of the admin port's page /status.
@@ -135,7 +132,6 @@ func (p Probe) Redacted() Probe {
 		p.Rules[i] = Rule{
 			Error: replaced(r.Error, withheldOfRule), Quarantined: r.Quarantined, LastFault: replaced(r.LastFault, withheldFault),
 			Weak: replaced(r.Weak, withheldOfRule), Failing: r.Failing, NearLimit: replaced(r.NearLimit, withheldOfRule),
-			Outdated: r.Outdated, Updatable: r.Updatable, KeepsEdition: r.KeepsEdition,
 		}
 	}
 	for i, f := range p.Frontends {

@@ -7,7 +7,7 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 )
 
-// A Candidate returns a rule as a change would store it. A rehearsal may call it again, as [Vetting.Run] repeats a write.
+// A Candidate returns a rule as a change would store it.
 type Candidate func() (admit.Rule, error)
 
 // New returns the candidate for a rule that is described in full.
@@ -26,7 +26,7 @@ func Changed(ctx context.Context, c Session, name string, change Change) Candida
 		if err != nil {
 			return r, err
 		}
-		next, err := change(Succession{wholeRules: true}, current)
+		next, err := change(current)
 		if err != nil {
 			return r, err
 		}
@@ -37,9 +37,9 @@ func Changed(ctx context.Context, c Session, name string, change Change) Candida
 }
 
 // Keep is the [Change] that leaves a rule as it is.
-func Keep(_ Succession, current []byte) ([]byte, error) { return current, nil }
+func Keep(current []byte) ([]byte, error) { return current, nil }
 
 // ToMode returns the change that switches a rule to enforce, warn, audit or off.
 func ToMode(mode string) Change {
-	return func(_ Succession, current []byte) ([]byte, error) { return withMode(current, mode) }
+	return func(current []byte) ([]byte, error) { return withMode(current, mode) }
 }

@@ -6,7 +6,7 @@
 //   - [NewPlan] compares all rules of a space with the wanted ones. [Plan.Apply] fails if another client has changed any.
 //   - [Install], [Upgrade], [Add] and [Edit] make a plan of one rule, which depends on no other rule.
 //
-// The node of a rule also holds the rule before it, for [Rollback]. [Vet] finds a rule that checks less than it seems to.
+// The node of a rule also holds the rule before it, for [Rollback]. [Vetting] finds the weaknesses of a rule.
 //
 // The packages below this one read folders of rules, schemas and modules, and try a rule before it is installed.
 package rules

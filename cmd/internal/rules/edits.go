@@ -31,6 +31,9 @@ func (e Edits) Apply(object []byte) ([]byte, error) {
 	if err := json.Unmarshal(object, &all); err != nil {
 		return nil, err
 	}
+	if all == nil { // the JSON is null
+		all = Edits{}
+	}
 	maps.Copy(all, e)
 	maps.DeleteFunc(all, func(_ string, value json.RawMessage) bool { return value == nil })
 	return json.Marshal(all)
@@ -43,6 +46,3 @@ var ForeignKeys = map[string][]string{
 	"builtin": {"ratchet", "schema", "cel", "checks", "params", "module", "message", "format", "descriptors", "message_type", "fuel", "memory", "defaults"},
 	"module":  {"ratchet", "schema", "cel", "checks", "builtin", "message", "format", "descriptors", "message_type"},
 }
-
-// WithoutLevel7Reads gives a stored rule the meaning of a new rule; see admit.Rule.Level7Reads.
-var WithoutLevel7Reads = Edits{"level7_reads": nil}

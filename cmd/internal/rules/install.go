@@ -18,11 +18,11 @@ func Install(ctx context.Context, c *client.Client, r Named, m *Module) error {
 	if err != nil {
 		return err
 	}
-	p, err := planChange(ctx, c, r.Name, func(s Succession, current []byte) ([]byte, error) {
+	p, err := planChange(ctx, c, r.Name, func(current []byte) ([]byte, error) {
 		if !isRule(current) {
 			return data, nil
 		}
-		return s.replace(current, data)
+		return replace(current, data)
 	})
 	if errors.Is(err, sdk.CodeNoNode) {
 		p, err = planAddition(r.Name, data), nil
@@ -67,7 +67,7 @@ func SetMode(ctx context.Context, c Session, name, mode string) error {
 
 // Rewrite returns the change that gives a rule the paths, the schema, the expressions and the parameters of next. The rule
 // keeps its other settings, and a record of itself for a rollback. Without a list of checks, even an empty list, it also
-// keeps its checks, and its parameters unless it gets others: a client of release 0.3.0 knows neither. It keeps its format,
+// keeps its checks, and its parameters unless it gets others. It keeps its format,
 // unless withFormat is true, and its exclusions, unless it gets a list of them.
 func Rewrite(next *admit.Rule, withFormat bool, v *Vetting) Change {
 	paths, _ := json.Marshal(next.Paths) // texts cannot fail

@@ -13,7 +13,7 @@ func TestOnlyAChangeOfTheSameRuleStopsAnEdit(t *testing.T) {
 	for rival, want := range map[string]error{"b": nil, "a": sdk.CodeBadVersion} {
 		withDeployer(t, func(d deployer) {
 			d.must(d.prepare(positive, "a", "b").Apply(d.Context(), d.c, false))
-			err := Edit(d.Context(), d.c, "a", func(_ Succession, current []byte) ([]byte, error) {
+			err := Edit(d.Context(), d.c, "a", func(current []byte) ([]byte, error) {
 				d.must(Install(d.Context(), d.c, d.rule(rival, negative), nil))
 				return withMode(current, "off")
 			})

@@ -3,7 +3,6 @@ package rules
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
@@ -24,28 +23,4 @@ func IsKeyRoot(ctx context.Context, server Requester, path string) (bool, error)
 		return false, nil
 	}
 	return err == nil && result.Attributes != nil && result.Attributes.Revision > 0, err
-}
-
-// keyRoots returns the roots of etcd's keys with which some patterns begin.
-// It adds the default root, which can appear later.
-func keyRoots(ctx context.Context, server Requester, patterns []string) []string {
-	roots, asked := []string{admit.UsualKeyRoot}, map[string]bool{}
-	for _, pattern := range patterns {
-		literal, _, _ := strings.Cut(pattern, "*")
-		for end, char := range literal {
-			path := literal[:end]
-			if char != '/' || path == "" || asked[path] || sdk.Below(path, admit.UsualKeyRoot) {
-				continue
-			}
-			asked[path] = true
-			isRoot, err := IsKeyRoot(ctx, server, path)
-			if err != nil { // the roots only serve a warning
-				return roots
-			}
-			if isRoot {
-				roots = append(roots, path)
-			}
-		}
-	}
-	return roots
 }

@@ -57,11 +57,11 @@ func NewPlan(from *Installed, wanted []Wanted) (*Plan, error) {
 			p.Unchanged = append(p.Unchanged, r.Name)
 			continue
 		default:
-			p.Changed, data = append(p.Changed, r.Name), keepingReads(node.data, r.Rule, data)
+			p.Changed = append(p.Changed, r.Name)
 		}
 		p.written[r.Name], p.changes[r.Name] = data, overwrite(data)
 		if p.KeepsPast(r.Name) {
-			p.changes[r.Name] = func(s Succession, current []byte) ([]byte, error) { return s.replace(current, data) }
+			p.changes[r.Name] = func(current []byte) ([]byte, error) { return replace(current, data) }
 		}
 		if r.Code != nil && !slices.ContainsFunc(p.modules, func(m *Module) bool { return m.Digest == r.Module }) {
 			p.modules = append(p.modules, r.Code)
@@ -70,23 +70,9 @@ func NewPlan(from *Installed, wanted []Wanted) (*Plan, error) {
 	return p, nil
 }
 
-// keepingReads returns the JSON of a wanted rule. If the stored rule differs only in its mode, the rule keeps reading
-// other nodes as it does.
-func keepingReads(stored []byte, wanted admit.Rule, data []byte) []byte {
-	old, err := admit.ParseRule("", stored)
-	if err != nil || !old.Level7Reads {
-		return data
-	}
-	old.Mode, wanted.Level7Reads = wanted.Mode, true
-	if text, _ := json.Marshal(old); bytes.Equal(Meaning(text), Meaning(data)) {
-		data, _ = json.Marshal(wanted) // it was JSON without the key
-	}
-	return data
-}
-
 // overwrite returns the change that writes data, and keeps no record of the rule before.
 func overwrite(data []byte) Change {
-	return func(Succession, []byte) ([]byte, error) { return data, nil }
+	return func([]byte) ([]byte, error) { return data, nil }
 }
 
 // names returns the rules that the plan touches. The removed ones come last, so that no path is without a rule between two
@@ -130,14 +116,14 @@ func (p *Plan) KeepsPast(name string) bool {
 }
 
 // Meaning returns the JSON of a rule in one form for all ways to write it, and without its past. It returns a node that is
-// no rule of this release as it is.
+// no valid rule as it is.
 func Meaning(data []byte) []byte {
 	r, err := admit.ParseRule("", data)
 	if err != nil {
 		return data
 	}
 	r.Before, r.Previous, r.Level7Reads = nil, "", false
-	SetEdition(r, max(r.Edition, 1))
+	setEdition(r, r.Edition)
 	var text string
 	if json.Unmarshal(r.Settings, &text) == nil { // a validator gets the text, which a file cannot tell from JSON
 		r.Settings = Quote(text)

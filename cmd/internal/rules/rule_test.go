@@ -49,20 +49,15 @@ func TestRollbackReturnsToTheRuleBefore(t *testing.T) {
 			t.Fatalf("%s, want %s", got, want)
 		}
 	}
-	s, first, second := Succession{wholeRules: true}, []byte(`{"module":"a","settings":"1"}`), []byte(`{"cel":"true"}`)
-	node := step(s.replace(first, second))
-	node = step(s.replace(node, second)) // installing the same rule again must not forget the one before
-	node = step(Rollback(s, step(withMode(node, "audit"))))
+	first, second := []byte(`{"module":"a","settings":"1"}`), []byte(`{"cel":"true"}`)
+	node := step(replace(first, second))
+	node = step(replace(node, second)) // installing the same rule again must not forget the one before
+	node = step(Rollback(step(withMode(node, "audit"))))
 	is(node, `{"mode":"audit","module":"a","settings":"1"}`)
-	is(step(Rollback(s, node)), `{"cel":"true","mode":"audit","previous":"a"}`)
+	is(step(Rollback(node)), `{"cel":"true","mode":"audit","previous":"a"}`)
 
-	// The command of release 0.2.0 has upgraded from b to c, and left the key before as it was.
-	is(step(Rollback(s, []byte(`{"before":{"module":"a"},"module":"c","previous":"b"}`))), `{"module":"b","previous":"c"}`)
-
-	// Below feature level 3 a rule has only the keys of the releases.
-	if got := step(Succession{}.replace(first, []byte(`{"module":"b"}`))); string(got) != `{"module":"b","previous":"a"}` {
-		t.Error(string(got))
-	}
+	// An upgrade from b to c has left the key before as it was.
+	is(step(Rollback([]byte(`{"before":{"module":"a"},"module":"c","previous":"b"}`))), `{"module":"b","previous":"c"}`)
 }
 
 // The time of a command does not pass while a module is compiled, and begins again afterwards.

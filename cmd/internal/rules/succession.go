@@ -7,18 +7,13 @@ import (
 )
 
 // A Change returns the next data of a rule's node from the current data.
-type Change func(s Succession, current []byte) ([]byte, error)
+type Change func(current []byte) ([]byte, error)
 
 // withoutPast removes the keys in which a rule keeps the one before it.
 var withoutPast = Edits{"before": nil, "previous": nil}
 
-// Succession builds the node of a rule that replaces another.
-type Succession struct {
-	wholeRules bool // the cluster can keep the whole rule before; otherwise only its module
-}
-
 // replace returns next with a record of current, for a rollback. If the two are the same rule, it returns current.
-func (s Succession) replace(current, next []byte) ([]byte, error) {
+func replace(current, next []byte) ([]byte, error) {
 	old, err := withoutPast.Apply(current)
 	if err != nil {
 		return nil, err
@@ -26,26 +21,20 @@ func (s Succession) replace(current, next []byte) ([]byte, error) {
 	if next, err = withoutPast.Apply(next); err != nil || bytes.Equal(old, next) {
 		return current, err
 	}
-	var was, is Named
-	if err := errors.Join(json.Unmarshal(current, &was), json.Unmarshal(next, &is)); err != nil {
+	var was Named
+	if err := json.Unmarshal(current, &was); err != nil {
 		return nil, err
 	}
-	switch {
-	case s.wholeRules:
-		return Edits{"before": old, "previous": Quote(was.Module)}.Apply(next)
-	case was.Module == is.Module:
-		return Edits{"previous": Quote(was.Previous)}.Apply(next)
-	}
-	return Edits{"previous": Quote(was.Module)}.Apply(next)
+	return Edits{"before": old, "previous": Quote(was.Module)}.Apply(next)
 }
 
 // Rollback is the [Change] that returns the rule before current, with a record of current.
-func Rollback(s Succession, current []byte) (earlier []byte, err error) {
+func Rollback(current []byte) (earlier []byte, err error) {
 	var r, before Named
 	if err := json.Unmarshal(current, &r); err != nil {
 		return nil, err
 	}
-	// The command of release 0.2.0 changes the keys module and previous, and leaves an outdated key before.
+	// A stored rule can have only the key previous, or a key before that is older than it.
 	switch whole := json.Unmarshal(r.Before, &before) == nil && before.Module == r.Previous; {
 	case whole:
 		earlier = r.Before
@@ -56,7 +45,7 @@ func Rollback(s Succession, current []byte) (earlier []byte, err error) {
 			return nil, err
 		}
 	}
-	return s.replace(current, earlier)
+	return replace(current, earlier)
 }
 
 // withMode sets the mode of a rule and of the one before it. So a rollback does not switch a rule on or off again.

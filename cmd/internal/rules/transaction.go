@@ -25,27 +25,24 @@ type transaction struct {
 	plan          *Plan
 	before        *Installed // the request fails if one of these rules has changed
 	names         []string
-	succession    Succession
 	seesAdditions bool // it also fails if another client has added a rule
 
 	ops []sdk.Op // that build has made
 }
 
 func newTransaction(p *Plan, before *Installed, names []string) *transaction {
-	return &transaction{plan: p, before: before, names: names, succession: Succession{wholeRules: true}, seesAdditions: before.whole}
+	return &transaction{plan: p, before: before, names: names, seesAdditions: before.whole}
 }
 
-// run sends the request. If the cluster's feature level may be too low for a part of it, run tries again without that part.
+// run sends the request. If the server cannot look for added rules, run tries again without that guard.
 func (t *transaction) run(ctx context.Context, c Session) ([]sdk.OpResult, error) {
 	for {
 		results, err := t.send(ctx, c)
 		switch {
 		case t.isLarge() && isTooLarge(err):
 			return nil, t.tooLarge()
-		case t.seesAdditions && (errors.Is(err, sdk.CodeUnimplemented) || errors.Is(err, sdk.CodeTooLarge)):
-			t.seesAdditions = false // below feature level 3, or with very many spaces
-		case t.succession.wholeRules && len(t.plan.Changed) > 0 && mayNeedLevel(err):
-			t.succession.wholeRules = false
+		case t.seesAdditions && errors.Is(err, sdk.CodeTooLarge):
+			t.seesAdditions = false // there are very many spaces
 		default:
 			return results, err
 		}
@@ -94,7 +91,7 @@ func (t *transaction) build() (err error) {
 		if node, exists := t.before.nodes[name]; exists {
 			op.Kind, op.Version = sdk.OpSetData, node.stat.Version
 		}
-		if op.Data, err = change(t.succession, t.before.Data(name)); err != nil {
+		if op.Data, err = change(t.before.Data(name)); err != nil {
 			return err
 		}
 		t.ops = append(t.ops, op)
@@ -151,12 +148,6 @@ func (t *transaction) blame(results []sdk.OpResult, err error) error {
 func isTooLarge(err error) bool {
 	refusal, explained := errors.AsType[*sdk.Refusal](err)
 	return errors.Is(err, sdk.CodeBadArguments) && (!explained || strings.HasPrefix(refusal.Reason, "the request is too large"))
-}
-
-// mayNeedLevel reports whether the feature level may be why a rule was refused. Earlier releases give no reason.
-func mayNeedLevel(err error) bool {
-	_, explained := errors.AsType[*sdk.Refusal](err)
-	return errors.Is(err, sdk.CodeBadArguments) && !explained || NeedsLevel(err)
 }
 
 // NeedsLevel reports whether the server has refused a rule because of the feature level.

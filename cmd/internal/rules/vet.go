@@ -5,24 +5,19 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/sdk"
 )
 
 // maxNamed limits the weaknesses that one error names.
 const maxNamed = 3
 
-// Vet gives a rule its default edition, and the key strict if that makes it check more. It returns the ways in which
-// the rule still checks less than it seems to.
-func Vet(r *admit.Rule) (weaknesses []string) {
-	always, unlessStrict := r.Weaknesses()
-	r.Strict = len(unlessStrict) > 0
-	SetEdition(r, 0)
+// doubts returns the ways in which a new rule checks less than it seems to.
+func doubts(r *admit.Rule) []string {
+	always, _ := r.Weaknesses()
 	if r.Format == "" || r.Format == "json" || r.Format == "yaml" { // the other formats fix the type of the data
 		always = append(always, untyped(r.Schema)...)
 	}
@@ -39,7 +34,7 @@ func mismatches(r *admit.Rule) []string {
 		"'grove manual validator-reference' says what a rule sees in each format")
 }
 
-// RefuseWeak returns an error if a rule checks less than it seems to, even with the key strict.
+// RefuseWeak returns an error if a rule checks less than it seems to.
 func RefuseWeak(r *admit.Rule) error {
 	always, _ := r.Weaknesses()
 	if r.Schema != nil && r.Format == "" {
@@ -72,77 +67,12 @@ func untyped(schema json.RawMessage) []string {
 // Vetting vets the rule that one command or request writes.
 type Vetting struct {
 	AllowWeak bool     // the weaknesses give no error and no warnings
-	Strict    bool     // the user has asked for the key strict
-	Edition   int      // that the user has asked for; 0: the default, if the cluster supports it
+	Edition   int      // from a hidden flag or key; 0: that of every new rule
 	Warnings  []string // about the last rule that was vetted
 
 	sample   func(*admit.Rule) [][]byte // returns values of the rule's nodes; nil: there is no server
 	override string                     // the user's name for AllowWeak; "": the rule is only tried, and may be weak
-
-	madeStrict bool   // the last rule has got the key strict, which it lacked
-	lenient    string // why the rule must do without that key; "" if it need not
-	noEditions bool   // the cluster has refused the key edition
-
-	defaulted *admit.Rule // the last rule, unless its author has named the edition or the rule had it before
-	last      *admit.Rule // the last rule that was vetted
-}
-
-// WarnOfEdition adds a warning if the default edition changes verdicts of the last rule.
-// Call it when the server has the rule.
-func (v *Vetting) WarnOfEdition(ctx context.Context, server Requester) {
-	if v.defaulted == nil {
-		return
-	}
-	warning := EditionWarning(ctx, server, v.defaulted)
-	if warning != "" {
-		v.Warnings = append(v.Warnings, warning+". To keep the verdicts of release 0.5.0, give --edition 1 to "+
-			"'grove validator install' or 'upgrade'; --edition 2 hides this warning")
-	}
-}
-
-// Run calls write, which vets a rule and stores it. If the cluster refuses a key that the vetting has added, Run tries again
-// without it.
-func (v *Vetting) Run(write func() error) error {
-	err := v.runStrict(write)
-	if v.Edition != 0 || !LacksEditions(err) {
-		return err
-	}
-	v.noEditions = true
-	defer func() { v.noEditions = false }()
-	return v.runStrict(write)
-}
-
-// runStrict calls write again if the cluster does not know the key strict, or cannot enforce all that the key asks for.
-func (v *Vetting) runStrict(write func() error) error {
-	err := write()
-	if v.Strict || !v.madeStrict {
-		return err
-	}
-	switch reason := reasonOf(err); {
-	case NeedsLevel(err) && strings.Contains(reason, "the key strict"), strings.Contains(reason, `unknown field "strict"`):
-		v.lenient = "the cluster is below feature level 4"
-	case strings.Contains(reason, "x-kubernetes-validations") && v.AllowWeak:
-		v.lenient = "the rule must do without all keywords of OpenAPI and Kubernetes: " + reason
-	default:
-		return err
-	}
-	defer func() { v.lenient = "" }()
-	return write()
-}
-
-// Invalid is the reason for which a server would refuse a rule.
-type Invalid string
-
-// Error implements error.
-func (i Invalid) Error() string { return string(i) }
-
-// reasonOf returns why a server has refused a rule, or would. It returns "" for other errors.
-func reasonOf(err error) string {
-	if refusal, ok := errors.AsType[*sdk.Refusal](err); ok {
-		return refusal.Reason
-	}
-	reason, _ := errors.AsType[Invalid](err)
-	return string(reason)
+	last     *admit.Rule                // the last rule that was vetted
 }
 
 // ForWrite prepares the vetting of a rule that a server is to store. Override is the user's name for AllowWeak.
@@ -166,42 +96,29 @@ func (v *Vetting) Accept(r *admit.Rule) error {
 		return nil
 	}
 	if err := RefuseWeak(r); err != nil {
-		return Invalid(fmt.Sprintf("%v; %s accepts it", err, v.override))
+		return fmt.Errorf("%w; %s accepts it", err, v.override)
 	}
 	return nil
 }
 
-// Check vets a rule, and remembers its weaknesses.
+// Check gives a rule the meaning of every new rule, and remembers its weaknesses.
 func (v *Vetting) Check(r *admit.Rule) {
-	v.Warnings = Vet(r)
-	v.last = r
-	SetEdition(r, v.Edition)
-	if v.Edition == 0 {
-		v.defaulted = r
-	}
-	if v.noEditions {
-		v.Warnings = append(v.Warnings, LowerEdition(r)...)
-	}
-	v.madeStrict = r.Strict
-	if v.lenient != "" && r.Strict {
-		_, unlessStrict := r.Weaknesses()
-		for _, weakness := range unlessStrict {
-			v.Warnings = append(v.Warnings, weakness+", because "+v.lenient)
-		}
-		r.Strict = false
-	}
-	if v.AllowWeak {
-		v.Warnings = nil
+	enforced := r.Strict // a typing error must not switch off what a rule has enforced
+	Renew(r)
+	setEdition(r, cmp.Or(v.Edition, r.Edition))
+	v.Warnings, v.last = nil, r
+	switch {
+	case !v.AllowWeak:
+		v.Warnings = doubts(r)
+	case !enforced && r.HasBrokenValidations():
+		r.Strict = false // the rest of the schema still holds
 	}
 }
 
-// Edit returns the change of a rule that applies some edits and vets the result.
+// Edit returns the change of a rule that applies some edits and vets the result. Without edits, it only renews the rule.
 func (v *Vetting) Edit(wanted Edits) Change {
-	return func(s Succession, current []byte) ([]byte, error) {
+	return func(current []byte) ([]byte, error) {
 		next, err := wanted.Apply(current)
-		if err == nil {
-			next, err = WithoutLevel7Reads.Apply(next)
-		}
 		if err != nil {
 			return nil, err
 		}
@@ -214,18 +131,16 @@ func (v *Vetting) Edit(wanted Edits) Change {
 		}
 		if was := new(Named); json.Unmarshal(current, was) == nil {
 			v.Warnings = append(v.Warnings, surprises(*was, Named{Rule: r})...)
-			if v.Edition == 0 {
-				keepModuleEdition(&r, &was.Rule)
+			if r.Module != "" && len(wanted) > 0 && wanted["module"] == nil && v.Edition == 0 {
+				r.Edition = was.Edition // the stored code may rely on the parents of etcd's keys
 			}
-			if r.Edition == was.Edition {
-				v.defaulted = nil
-			}
-			v.madeStrict = v.madeStrict && !was.Strict // a typing error must not switch off what a rule has enforced
 		}
-		if next, err = (Edits{"format": Quote(r.Format), "strict": TrueOrNil(r.Strict), "edition": editionOrNil(&r)}).Apply(next); err != nil {
+		vetted := hiddenKeysOf(&r)
+		vetted["format"] = Quote(r.Format)
+		if next, err = vetted.Apply(next); err != nil {
 			return nil, err
 		}
-		return s.replace(current, next)
+		return replace(current, next)
 	}
 }
 

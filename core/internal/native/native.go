@@ -53,7 +53,7 @@ type Rule struct {
 	Fuel     uint64             // 0: the default
 	Count    bool               // see schema.Checker
 	Ratchet  bool               // spare the faults in what a set does not change
-	Strict   bool               // enforce what release 0.3.0 has ignored
+	Strict   bool               // see strictBuiltins and schema.CompileStrict
 	Objects  bool               // see expression.Config
 
 	Descriptors []byte // of the format protobuf

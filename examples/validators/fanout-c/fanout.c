@@ -11,6 +11,9 @@ grove_verdict grove_configure_with(grove_bytes settings) {
 	return GROVE_ADMIT;
 }
 
+/* A parent of etcd keys counts as a child too. */
+__attribute__((export_name("grove_sees_parents"))) int32_t grove_sees_parents(void) { return 1; }
+
 static bool creates(const grove_op *op) {
 	return op->kind == GROVE_CREATE || op->kind == GROVE_CREATE2 || op->kind == GROVE_CREATE_CONTAINER ||
 	       op->kind == GROVE_CREATE_TTL;

@@ -1,5 +1,5 @@
 rule:
-  paths: ["/services/**"]
+  paths: ["/services/**", "/etcd/services/**"]
 cases:
 - {name: a label, create: /services/web-1, expect: admit}
 - {name: capitals, create: /services/Web, expect: deny, reason: "/services/Web: the name must match"}
@@ -7,6 +7,7 @@ cases:
 - {name: a number will follow the dash, create: /services/web-, sequential: true, expect: admit}
 - {name: what is there stays, set: /services/Web, data: x, expect: admit}
 - {name: elsewhere, create: /Other, expect: admit}
+- {name: the parent of an etcd key, multi: [{create: /etcd/services/Web}, {create: /etcd/services/Web/a, data: x}], expect: deny}
 - name: one of several
   multi: [{create: /services/a}, {create: /services/B}]
   expect: deny

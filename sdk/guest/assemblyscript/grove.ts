@@ -363,7 +363,7 @@ function namesIn(answer: ArrayBuffer): Array<Bytes> | null {
   return present ? names : null;
 }
 
-/* A module that calls one of the next five needs feature level 4. op is the index of an operation in write.ops. */
+/* In the next five, op is the index of an operation in write.ops. */
 
 /** Tells the client something if the write succeeds. */
 export function warn(op: i32, reason: string): void {

@@ -158,7 +158,7 @@ typedef struct grove_names {
 grove_node grove_get(grove_bytes path);
 grove_names grove_children(grove_bytes path);
 
-/* A module that calls one of the next five needs feature level 4. Op is the number of an operation. */
+/* In the next five, op is the number of an operation. */
 
 /* grove_warn tells the client something if the write succeeds. */
 void grove_warn(uint32_t op, grove_bytes reason);

@@ -19,7 +19,7 @@ type patternCompiler struct {
 
 	// Once the schema is compiled, the library calls compile only for the format regex, and nothing changes any more.
 	finished bool
-	metered  bool // the format allows ECMAScript; the schemas that release 0.5.0 takes keep their verdicts
+	metered  bool // the format allows ECMAScript; the schemas that need no metering keep their verdicts
 }
 
 func (c *patternCompiler) compile(pattern string) (jsonschema.Regexp, error) {

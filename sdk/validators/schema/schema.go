@@ -40,7 +40,7 @@ type Schema struct {
 }
 
 // Metered reports whether the cost of a value is only known after checking it. That is so if several branches of the schema
-// lead back to the same part, or if a pattern is not RE2. Releases up to 0.5.0 refuse such a schema.
+// lead back to the same part, or if a pattern is not RE2.
 func (s *Schema) Metered() bool { return s.width == 0 }
 
 // noLoader refuses to load another schema.

@@ -252,7 +252,7 @@ func (p prober) nameRules(ctx context.Context, probes []doctor.Probe) {
 	if slices.ContainsFunc(probes, func(own doctor.Probe) bool { return own.ID == p.report.Node && own.Error != "" }) {
 		return
 	}
-	var readable []doctor.ReadableRule
+	var readable []doctor.Rule
 	err := p.env.Admin.GetJSONWithLogin(ctx, p.admin(ctx), "/validators", &readable)
 	if err != nil {
 		return

@@ -78,7 +78,7 @@ func applyCommand(env *cli.Env) *cobra.Command {
 }
 
 func (a *application) run(ctx context.Context, env *cli.Env) error {
-	folder, err := readFolder(ctx, a.folder)
+	folder, err := readFolder(ctx, a.folder, a.allowWeak)
 	if err != nil {
 		return err
 	}
@@ -108,14 +108,10 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 			result.Preview = &preview{planDifference(p), a.surveyAll(ctx, env, c, around, p, folder)}
 		case !p.IsEmpty():
 			err = a.commit(ctx, env, c, p)
-			if rules.LacksEditions(err) {
-				err = a.commitInEdition1(ctx, env, c, p, around, folder)
-			}
 		}
 		if err != nil {
 			return err
 		}
-		warnOfEditions(ctx, env.Out, c, p, folder)
 		if !a.allowWeak {
 			warnOfFormats(ctx, env.Out, c, folder, isNew)
 		}
@@ -148,9 +144,7 @@ func (a *application) plan(ctx context.Context, c *client.Client, folder []*file
 	}
 	wanted := make([]rules.Wanted, len(folder))
 	for i, r := range folder {
-		if !r.hasEdition {
-			from.KeepEdition(&r.Named)
-		}
+		from.KeepMeaning(&r.Named, r.keys)
 		wanted[i] = r.Wanted
 	}
 	p, err := rules.NewPlan(from, wanted)
@@ -177,12 +171,7 @@ func (a *application) commit(ctx context.Context, env *cli.Env, c *client.Client
 	defer noteSlowWrite(env.Out)()
 	// A new cluster raises its feature level a moment after it opens the first sessions.
 	err := env.Conn.AwaitStart(ctx, rules.NeedsLevel, func() error { return p.Apply(ctx, c, a.split) })
-	switch {
-	case err != nil && strings.Contains(err.Error(), "json: unknown field"):
-		return explainRule(ctx, env.Admin, c, err)
-	case rules.NeedsLevel(err) && strings.Contains(err.Error(), "the key strict"):
-		return fmt.Errorf("%w; with 'strict: false' in its file, the rule checks as in release 0.3.0", err)
-	case err != nil || p.From.Space != "": // roles protect the rules of a space, and no ACL
+	if err != nil || p.From.Space != "" { // roles protect the rules of a space, and no ACL
 		return err
 	}
 	paths := []string{admit.RulesRoot}

@@ -24,11 +24,14 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 	from := source{expressions: checkFlags{removable: true}}
 	var v vetting
 	var exclude []string
+	var strict bool
 	var impact impactFlags
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME --schema FILE | --cel EXPRESSION | --settings FILE | --module FILE ...",
 		Short: "Change what a rule validates, and keep the previous version for rollback",
-		Args:  cli.RangeArgs(1, 1),
+		Long: "Change the parts of a rule that the flags name, and keep the previous version for rollback.\n" +
+			"Without flags, make an outdated rule work like a new rule.",
+		Args: cli.RangeArgs(1, 1),
 		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
 			v.Edition = from.edition
 			v.ForWrite(ctx, c, "--allow-weak")
@@ -36,13 +39,14 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			switch {
 			case err != nil:
 				return err
-			case len(wanted)+len(exclude) == 0 && !v.Strict && v.Edition == 0:
-				return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
+			case strict:
+				wanted["strict"] = rules.TrueOrNil(true)
+			case len(wanted)+len(exclude) == 0 && v.Edition == 0:
+				if r, err := rules.Read(ctx, c, name); err == nil && rules.IsRenewed(r.Rule) {
+					return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
+				}
 			}
-			if from.flags.Changed("strict") && !v.Strict {
-				v.ignored = []string{"--strict=false has no effect: every upgrade makes the rule strict"}
-			}
-			change := func(s rules.Succession, current []byte) ([]byte, error) {
+			change := func(current []byte) ([]byte, error) {
 				fitted, err := from.expressions.fit(wanted, from.flags, current)
 				if err != nil {
 					return nil, err
@@ -50,7 +54,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 				if err := addExclusions(fitted, current, exclude); err != nil {
 					return nil, err
 				}
-				return v.Edit(fitted)(s, current)
+				return v.Edit(fitted)(current)
 			}
 			r := candidate{name: name, build: rules.Changed(ctx, c, name, change), module: m, vetting: &v}
 			return impact.change(ctx, env, c, r, func() error {
@@ -69,7 +73,8 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 	addExcludeFlag(cmd.Flags(), &exclude)
 	v.addFlag(cmd.Flags())
 	impact.addFlags(cmd.Flags())
-	cmd.Flags().BoolVar(&v.Strict, "strict", false, "make an old rule strict, if 'grove doctor' asks for it; every other change does so too")
+	cmd.Flags().BoolVar(&strict, "strict", false, "")
+	cmd.Flags().Lookup("strict").Hidden = true // see rules.HiddenKeys
 	cmd.SetFlagErrorFunc(explainUpgradeFlag)
 	return cmd
 }
@@ -148,7 +153,7 @@ func showCommand(env *cli.Env) *cobra.Command {
 			}
 			status, _ := fetchRules(ctx, env, name) // without the admin port, print only the rule
 			if env.Out.JSON {
-				return env.Out.PrintJSON(ruleDetails{r, status})
+				return env.Out.PrintJSON(ruleDetails{r.ForAuthor(), status})
 			}
 			for i := range status {
 				r.Reads = status[i].Reads // a validator can need more than its rule says
@@ -181,7 +186,7 @@ func ruleFields(r rules.Named) []field {
 		}
 	}
 	lines = append(lines, checkFields(r)...)
-	for _, key := range []field{{"defaults", r.Defaults}, {"ratchet", r.Ratchet}, {"strict", r.Strict}} {
+	for _, key := range []field{{"defaults", r.Defaults}, {"ratchet", r.Ratchet}} {
 		if key.value == true {
 			lines = append(lines, key)
 		}
@@ -193,7 +198,7 @@ func ruleFields(r rules.Named) []field {
 	return append(lines, []field{
 		{"previous", cmp.Or(r.Previous, "none")},
 		{"paths", formatPaths(r)}, {"kinds", formatKinds(r.Kinds)}, {"mode", r.Mode},
-		{"on error", r.OnError}, {"reads", r.Reads}, {"super", r.Super}, {"order", r.Order}, {"edition", max(r.Edition, 1)},
+		{"on error", r.OnError}, {"reads", r.Reads}, {"super", r.Super}, {"order", r.Order},
 		{"limits", fmt.Sprintf("fuel %s, memory %s", formatLimit(r.Fuel), formatLimit(r.Memory))}, {"settings", formatSettings(r.Settings)},
 	}...)
 }
@@ -228,7 +233,7 @@ func ruleAction(env *cli.Env, body func(ctx context.Context, c *client.Client, n
 			if err != nil {
 				return err
 			}
-			return explainRule(ctx, env.Admin, c, body(ctx, c, name))
+			return withoutPath(body(ctx, c, name))
 		})
 		if err != nil {
 			err = fmt.Errorf("validator %s %s: %w", cmd.Name(), args[0], err)

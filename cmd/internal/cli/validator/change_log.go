@@ -15,11 +15,11 @@ import (
 // recentChanges is the number of bytes of the change log that the command keeps without --from.
 const recentChanges = 256 << 20
 
-// floors says after which zxids a server has its changes: in memory, and at all. Releases up to 0.3.0 tell only the first.
+// floors says after which zxids a server has its changes: in memory, and at all.
 type floors struct {
-	Memory int64  `json:"floor"`
-	Disk   *int64 `json:"disk_floor"`
-	Zxid   *int64 `json:"zxid"`
+	Memory int64 `json:"floor"`
+	Disk   int64 `json:"disk_floor"`
+	Zxid   int64 `json:"zxid"`
 }
 
 // liveReader restarts the command's timeout whenever data arrives, so that only silence counts.
@@ -49,11 +49,11 @@ func fetchChangeLog(ctx context.Context, env *cli.Env, from int64) ([]rehearse.T
 		if err := admin.GetJSON(ctx, address, "/status", &begins); err != nil {
 			return nil, err
 		}
-		if from, room = begins.Memory, recentChanges; begins.Disk != nil && *begins.Disk < from {
-			fmt.Fprintf(env.Out.Stderr, "note: only the changes in memory are checked: --from %d checks those on disk too\n", *begins.Disk)
+		if from, room = begins.Memory, recentChanges; begins.Disk < from {
+			fmt.Fprintf(env.Out.Stderr, "note: only the changes in memory are checked: --from %d checks those on disk too\n", begins.Disk)
 		}
-	} else if admin.GetJSON(ctx, address, "/status", &begins) == nil && begins.Zxid != nil && from > *begins.Zxid {
-		return nil, fmt.Errorf("--from: the server's last zxid is %d, so there is nothing to check", *begins.Zxid)
+	} else if admin.GetJSON(ctx, address, "/status", &begins) == nil && from > begins.Zxid {
+		return nil, fmt.Errorf("--from: the server's last zxid is %d, so there is nothing to check", begins.Zxid)
 	}
 	resp, err := admin.GetWithLogin(ctx, address, fmt.Sprintf("/feed?from=%d", from))
 	if err != nil {
@@ -71,8 +71,8 @@ func fetchChangeLog(ctx context.Context, env *cli.Env, from int64) ([]rehearse.T
 		return nil, fmt.Errorf("%s: only an administrator, a space's owner or a user with the permission 'rules' can read the change log: log in as one with --user", resp.Request.URL)
 	case http.StatusGone:
 		advice := ""
-		if admin.GetJSON(ctx, address, "/status", &begins) == nil && begins.Disk != nil && *begins.Disk > from {
-			advice = fmt.Sprintf(": use --from %d or later", *begins.Disk)
+		if admin.GetJSON(ctx, address, "/status", &begins) == nil && begins.Disk > from {
+			advice = fmt.Sprintf(": use --from %d or later", begins.Disk)
 		}
 		return nil, fmt.Errorf("%s: the change log no longer has all changes after this zxid%s", resp.Request.URL, advice)
 	}

@@ -36,7 +36,7 @@ func TestReplayReadsMemoryUnlessToldAndWaitsWhileDataArrives(t *testing.T) {
 			env.Admin.Address = networktest.ServeHTTP(t, func(w http.ResponseWriter, r *http.Request) {
 				zxid, _ := strconv.Atoi(r.URL.Query().Get("from"))
 				if r.URL.Path == "/status" {
-					fmt.Fprint(w, `{"floor": 98, "disk_floor": 10}`)
+					fmt.Fprint(w, `{"floor": 98, "disk_floor": 10, "zxid": 100}`)
 					return
 				} else if zxid < 10 {
 					w.WriteHeader(http.StatusGone)

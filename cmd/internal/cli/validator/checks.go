@@ -104,7 +104,7 @@ func (c *checkFlags) addTo(e rules.Edits, flags *pflag.FlagSet) error {
 	return nil
 }
 
-// checkKeys returns the keys of a rule with these checks. It uses those of release 0.3.0 if they mean the same.
+// checkKeys returns the keys of a rule with these checks. It uses cel and message if they mean the same.
 func checkKeys(list []admit.Check, besideSchema bool) rules.Edits {
 	if first := list[0]; len(list) == 1 && !besideSchema && !first.Warn && !strings.Contains(first.Message, "{{") {
 		return rules.Edits{"cel": rules.Quote(first.CEL), "message": rules.Quote(first.Message), "checks": nil}
@@ -113,8 +113,8 @@ func checkKeys(list []admit.Check, besideSchema bool) rules.Edits {
 	return rules.Edits{"cel": nil, "message": nil, "checks": checks}
 }
 
-// swaps reports whether an upgrade replaces a schema by one expression, or the reverse. Release 0.3.0 did that, so it still
-// holds if the rule has nothing that is newer.
+// swaps reports whether an upgrade replaces a schema by one expression, or the reverse. It does so if the rule has
+// nothing else.
 func (c *checkFlags) swaps(was rules.Named, wanted rules.Edits) bool {
 	if was.Checks != nil || was.Params != "" || was.Defaults || was.Ratchet {
 		return false

@@ -38,7 +38,11 @@ func listCommand(env *cli.Env) *cobra.Command {
 			case err != nil:
 				return err
 			case env.Out.JSON:
-				return env.Out.PrintJSON(append([]rules.Named{}, all...))
+				shown := []rules.Named{}
+				for _, r := range all {
+					shown = append(shown, r.ForAuthor())
+				}
+				return env.Out.PrintJSON(shown)
 			}
 			return env.Out.PrintTable("NAME\tMODE\tON ERROR\tPATHS\tKINDS\tMODULE", func(row func(...any)) {
 				for _, r := range all {

@@ -36,7 +36,7 @@ func appendCounts(ctx context.Context, env *cli.Env, listed []sdk.Denial) error 
 		}
 		err = incompleteCounts(all)
 	}
-	if err != nil && !errors.Is(err, cli.ErrNoDenialCounts) {
+	if err != nil {
 		fmt.Fprintln(env.Out.Stderr, "warning:", err)
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
+	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -46,7 +46,7 @@ func export(ctx context.Context, out *cli.Output, c *client.Client, space, folde
 	}
 	all := map[string][]byte{}
 	for _, name := range in.Names() {
-		files, err := exportRule(ctx, c, space, name, in.Data(name))
+		files, err := exportRule(ctx, out, c, space, name, in.Data(name))
 		if err != nil {
 			return fmt.Errorf("rule %s: %w", space+name, err)
 		}
@@ -60,7 +60,7 @@ func export(ctx context.Context, out *cli.Output, c *client.Client, space, folde
 }
 
 // exportRule returns the files of a rule by their names.
-func exportRule(ctx context.Context, c *client.Client, space, name string, data []byte) (_ map[string][]byte, err error) {
+func exportRule(ctx context.Context, out *cli.Output, c *client.Client, space, name string, data []byte) (_ map[string][]byte, err error) {
 	if _, err := parse.Name(name); err != nil {
 		return nil, fmt.Errorf("%w: install the rule under another name", err)
 	}
@@ -77,16 +77,8 @@ func exportRule(ctx context.Context, c *client.Client, space, name string, data 
 			return nil, err
 		}
 	}
-	// The file has the key strict only if apply would choose otherwise, as for a rule of an earlier release.
-	strict, usual := rules.Edits{"strict": nil}, r.Rule
-	usual.Strict = false
-	if rules.Vet(&usual); usual.Strict != r.Strict {
-		strict["strict"] = json.RawMessage(strconv.FormatBool(r.Strict))
-	}
-	strict["edition"] = exportedEdition(&r.Rule)
-	maps.Copy(strict, rules.WithoutLevel7Reads)
-	if data, err = strict.Apply(data); err != nil {
-		return nil, err
+	if outdated := r.Outdated(admit.UsualKeyRoot); outdated != "" {
+		fmt.Fprintf(out.Stderr, "warning: the rule %s is outdated: it %s. A new rule from its file works differently\n", space+name, outdated)
 	}
 	return rulefolder.Render(name, data, code)
 }

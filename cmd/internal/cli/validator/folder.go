@@ -26,19 +26,20 @@ type fileRule struct {
 	cases      *caseFile // nil: the rule has none
 	casesFile  string
 	weaknesses []string // how it checks less than it seems to
-	hasEdition bool     // its file names one
+
+	keys map[string]json.RawMessage // that have their value in its file
 }
 
 // readFolder returns the rules of a folder. It downloads the modules that have an address.
-func readFolder(ctx context.Context, folder string) ([]*fileRule, error) {
+func readFolder(ctx context.Context, folder string, allowWeak bool) ([]*fileRule, error) {
 	found, err := rulefolder.Read(folder)
 	if err != nil {
 		return nil, err
 	}
 	all, modules := make([]*fileRule, len(found)), map[string]*rules.Module{}
 	for i, f := range found {
-		r := &fileRule{file: f.File, casesFile: f.Cases}
-		if err := r.load(ctx, f, modules); err != nil {
+		r := &fileRule{file: f.File, casesFile: f.Cases, keys: f.Keys}
+		if err := r.load(ctx, f, modules, allowWeak); err != nil {
 			return nil, fmt.Errorf("%s: %w", f.File, err)
 		}
 		all[i] = r
@@ -56,7 +57,7 @@ func readFolder(ctx context.Context, folder string) ([]*fileRule, error) {
 }
 
 // load reads the files that a rule names. Modules has those that other rules have read, by their files or addresses.
-func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[string]*rules.Module) (err error) {
+func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[string]*rules.Module, allowWeak bool) (err error) {
 	keys := rules.Edits(maps.Clone(f.Keys))
 	if file, named := f.Files["schema"]; named {
 		keys["schema"], err = readSchema(file)
@@ -113,15 +114,14 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 		return errors.New(oneLine(strings.TrimPrefix(err.Error(), "rule "+f.Name+": ")))
 	}
 	r.Named = rules.Named{Name: f.Name, Rule: *parsed}
-	v := rules.Vetting{Edition: parsed.Edition}
+	v := rules.Vetting{AllowWeak: allowWeak, Edition: parsed.Edition}
 	v.Check(&r.Rule)
 	r.weaknesses = v.Warnings // they matter only in a rule that changes
-	r.hasEdition = parsed.Edition != 0
 	if _, given := keys["strict"]; given {
 		if r.Strict = parsed.Strict; !r.Strict {
 			_, unlessStrict := r.Weaknesses()
 			for _, weakness := range unlessStrict {
-				r.weaknesses = append(r.weaknesses, weakness+", because of strict: false")
+				r.weaknesses = append(r.weaknesses, weakness+", because the file turns that check off")
 			}
 		}
 	}
@@ -133,7 +133,7 @@ func (r *fileRule) refuseWeak(out *cli.Output) error {
 	if err := rules.RefuseWeak(&r.Rule); err != nil {
 		return fmt.Errorf("%s: %w; --allow-weak accepts it", r.file, err)
 	}
-	if strings.Contains(r.Message, "{{") { // release 0.3.0 has given that key its meaning
+	if strings.Contains(r.Message, "{{") { // that key quotes nothing
 		return fmt.Errorf("%s: message: to quote values with {{ }}, write the expression as checks: [{cel: …, message: …}]", r.file)
 	}
 	for _, warning := range r.weaknesses {
@@ -143,7 +143,7 @@ func (r *fileRule) refuseWeak(out *cli.Output) error {
 }
 
 // testFolder runs the cases of all rules, and returns their number. It checks the rules for which isNew reports true as
-// a server would, and refuses weak ones. So a rule that an earlier release has accepted can stay as it is.
+// a server would, and refuses weak ones. So an installed rule can stay as it is.
 func testFolder(ctx context.Context, out *cli.Output, around rehearse.Config, all []*fileRule, isNew func(*fileRule) bool, allowWeak bool) (int, error) {
 	defer timeout.Pause(ctx)()
 	cases, mismatches := 0, 0

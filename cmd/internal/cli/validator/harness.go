@@ -61,7 +61,7 @@ func openHarness(ctx context.Context, from *source, c *caseFile, v *vetting) (*h
 	if c.Rule != nil && c.Rule.Space != "" {
 		cfg.Space = access.Space{Name: "test", Path: c.Rule.Space}
 	}
-	cfg, err = rehearse.Prepare(ctx, withRule(cfg, r, tried.module), &v.Vetting, tried.build)
+	cfg, err = rehearse.Prepare(ctx, withRule(cfg, r, tried.module), tried.build)
 	if err != nil {
 		return nil, err
 	}
@@ -124,6 +124,11 @@ func (h *harness) Children(path string) ([]string, int64) {
 	names := append(append([]string{}, h.shared.children[path]...), h.own.children[path]...)
 	slices.Sort(names)
 	return slices.Compact(names), 0
+}
+
+// HoldsKeys implements admit.KeyNodes.
+func (h *harness) HoldsKeys(path string) bool {
+	return sdk.Below(path, cmp.Or(h.keyRoot, admit.UsualKeyRoot))
 }
 
 // Allowed implements admit.Nodes.

@@ -65,7 +65,7 @@ func (r candidate) prepare(ctx context.Context, c *client.Client) (rehearse.Conf
 	if err != nil {
 		return cfg, err
 	}
-	cfg, err = rehearse.Prepare(ctx, cfg, &cmp.Or(r.vetting, new(vetting)).Vetting, r.build)
+	cfg, err = rehearse.Prepare(ctx, cfg, r.build)
 	if err == nil && r.module == nil && cfg.Rule.Module != "" {
 		cfg.Code, err = rules.Download(ctx, c, space, cfg.Rule.Module)
 	}
@@ -99,7 +99,7 @@ func (f *impactFlags) change(ctx context.Context, env *cli.Env, c *client.Client
 	if err := write(); err != nil {
 		return err
 	}
-	r.build, r.vetting = rules.Changed(ctx, c, r.name, rules.Keep), nil // the cluster may have taken an earlier edition
+	r.build, r.vetting = rules.Changed(ctx, c, r.name, rules.Keep), nil // the scan uses the rule as it is stored
 	cfg, err := r.prepare(ctx, c)
 	switch {
 	case cfg.Rule.Mode == admit.Off:

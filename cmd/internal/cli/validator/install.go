@@ -3,10 +3,8 @@ package validator
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -82,8 +80,10 @@ func (in *installation) check() error {
 		kindErr = cmp.Or(kindErr, errNoValidator)
 	}
 	errs := []error{err, kindErr}
-	if in.source.isEmpty("params") {
-		errs = append(errs, errors.New("--params is empty"))
+	for _, flag := range []string{"params", "settings"} {
+		if in.source.isEmpty(flag) {
+			errs = append(errs, fmt.Errorf("--%s is empty: give it a value, or leave it out", flag))
+		}
 	}
 	for _, path := range slices.Concat(in.Paths, in.Exclude) {
 		_, err := sdk.ParseGlob(path)
@@ -140,7 +140,7 @@ func (in *installation) commit(ctx context.Context, env *cli.Env, c *client.Clie
 			return retry.IfLost(ctx, func() error { return rules.Install(ctx, c, rules.Named{Name: r.name, Rule: rule}, r.module) })
 		})
 	}); err != nil {
-		return explainRule(ctx, env.Admin, c, err)
+		return withoutPath(err)
 	}
 	if r.module != nil {
 		if err := awaitModules(ctx, env.Out, c, in.Name); err != nil {
@@ -151,20 +151,4 @@ func (in *installation) commit(ctx context.Context, env *cli.Env, c *client.Clie
 		return nil
 	}
 	return cli.WarnIfOpen(ctx, env.Out, c, in.Path(), admit.RulesRoot)
-}
-
-// explainRule adds the reason to the error of a refused rule. If it cannot find the reason, it says why.
-func explainRule(ctx context.Context, admin *cli.AdminClient, c *client.Client, err error) error {
-	err = admin.ExplainDenial(ctx, c, withoutPath(err))
-	refusal, explained := errors.AsType[*sdk.Refusal](err)
-	if explained && strings.Contains(refusal.Reason, "json: unknown field") {
-		return fmt.Errorf("%w; the server runs an earlier release: upgrade all members, then run 'grove member upgrade'", err)
-	}
-	if errors.Is(err, sdk.CodeBadArguments) && !explained {
-		if _, unknown := admin.Locate(ctx); unknown != nil {
-			return fmt.Errorf("refused: %w; the reason is not known: %w", err, unknown)
-		}
-		return fmt.Errorf("refused: %w; --admin %s does not have the reason: check that it is the admin port of this server", err, admin.Address)
-	}
-	return err
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -85,19 +84,12 @@ func unknownReadiness(err error) error {
 	return fmt.Errorf(inForce+"it is not known whether all members are ready: %w", err)
 }
 
-// earlierRefusals lists the codes with which an earlier release refuses a core.ReadinessRequest.
-var earlierRefusals = []sdk.Code{sdk.CodeBadVersion, sdk.CodeBadArguments, sdk.CodeNoAuth, sdk.CodeReconfigDisabled, sdk.CodeUnimplemented}
-
 // awaitMembers calls ask until no member is worth waiting for, and prints the progress.
 func awaitMembers(ctx context.Context, stderr io.Writer, ask func() ([]core.MemberReadiness, error)) error {
 	began, nextProgress := time.Now(), firstProgress
 	var last survey
 	for {
 		members, err := ask()
-		if code, refused := errors.AsType[sdk.Code](err); refused && slices.Contains(earlierRefusals, code) {
-			fmt.Fprintln(stderr, "warning: the server runs an earlier release, and cannot tell whether the other members have compiled the module")
-			return nil
-		}
 		if err != nil {
 			return unknownReadiness(err)
 		}
@@ -164,8 +156,6 @@ func describeMember(m core.MemberReadiness) (text string, limit time.Duration, f
 		return "has not got the change yet", behindWait, true
 	case core.MemberFailed:
 		return fmt.Sprintf("cannot load the rule %s: %s", m.Rule, m.Error), 0, true
-	case core.MemberOlder:
-		return "runs an earlier release and cannot be asked", 0, false
 	case core.MemberDown:
 		return "cannot be reached", downWait, false
 	}

@@ -27,8 +27,6 @@ func TestTheWaitForAMember(t *testing.T) {
 		{state: core.MemberFailed, readyAt: never, fails: "n2 cannot load the rule r: why"},
 		{state: core.MemberAway, readyAt: never, waits: 10 * time.Second, prints: "warning: the member n2 does not answer"},
 		{state: core.MemberDown, readyAt: never, waits: time.Second, prints: "warning: the member n2 cannot be reached"},
-		{state: core.MemberOlder, readyAt: never, prints: "warning: the member n2 runs an earlier release"},
-		{refusal: sdk.CodeBadVersion, prints: "warning: the server runs an earlier release"},
 		{refusal: sdk.CodeConnectionLoss, fails: "it is not known"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
@@ -70,7 +72,7 @@ func (tr *dryRun) args(others int) cobra.PositionalArgs {
 // run loads a validator and calls body with it. It uses the file with this name if there is one, otherwise the installed
 // rule, and otherwise the script engine. The time that the module takes does not count towards --timeout.
 func (tr *dryRun) run(ctx context.Context, out *cli.Output, c *client.Client, fileOrRule string, body func(*rehearse.Rehearsal) error) error {
-	cfg, err := tr.load(ctx, out, c, fileOrRule)
+	cfg, err := tr.load(ctx, c, fileOrRule)
 	if err != nil {
 		return err
 	}
@@ -90,13 +92,13 @@ func (tr *dryRun) run(ctx context.Context, out *cli.Output, c *client.Client, fi
 	return errors.Join(body(rule.Rehearsal), rule.close())
 }
 
-func (tr *dryRun) load(ctx context.Context, out *cli.Output, c *client.Client, fileOrRule string) (cfg rehearse.Config, err error) {
+func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string) (cfg rehearse.Config, err error) {
 	if fileOrRule != "" {
 		isEngine := modulefile.IsEngine(".", fileOrRule)
 		if _, err := os.Stat(fileOrRule); isEngine || errors.Is(err, os.ErrNotExist) && !modulefile.IsAddress(fileOrRule) {
 			installed, err := loadInstalled(ctx, c, fileOrRule)
 			if err == nil {
-				warnOfRuleFlags(out, tr.cmd.LocalFlags(), fileOrRule)
+				err = refuseRuleFlags(tr.cmd.LocalFlags())
 			}
 			installed.Rule.Exclude = append(installed.Rule.Exclude, tr.Exclude...)
 			installed.Rule.Edition = cmp.Or(tr.source.edition, installed.Rule.Edition)
@@ -124,7 +126,17 @@ func (tr *dryRun) load(ctx context.Context, out *cli.Output, c *client.Client, f
 	if err != nil {
 		return cfg, err
 	}
-	return rehearse.Prepare(ctx, rehearse.Anywhere(withRule(cfg, tr.Rule, r.module)), &tr.vetting.Vetting, r.build)
+	return rehearse.Prepare(ctx, rehearse.Anywhere(withRule(cfg, tr.Rule, r.module)), r.build)
+}
+
+// refuseRuleFlags refuses the flags that describe a new rule, for a command that runs an installed rule.
+func refuseRuleFlags(flags *pflag.FlagSet) (err error) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Changed && !slices.Contains([]string{"edition", "exclude", "as", "from", "allow-weak"}, f.Name) {
+			err = fmt.Errorf("--%s does not apply to an installed rule: to try a change, give --dry-run to 'grove validator upgrade' or 'install'", f.Name)
+		}
+	})
+	return err
 }
 
 var errNoSuchRule = errors.New("there is neither a file nor a rule with this name")

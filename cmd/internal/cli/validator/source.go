@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"path/filepath"
 	"strings"
@@ -47,8 +48,8 @@ func (s *source) addFlags(flags *pflag.FlagSet, out *cli.Output) {
 	s.expressions.addFlags(flags)
 	s.format.addFlags(flags)
 	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators run")
-	flags.IntVar(&s.edition, "edition", 0,
-		"semantics of the rule: 2 is current, and 1 is described in 'grove manual older' (default: 2, but 1 for a new module)")
+	flags.IntVar(&s.edition, "edition", 0, "")
+	flags.Lookup("edition").Hidden = true // see rules.HiddenKeys
 	flags.BoolVar(&s.ratchet, "ratchet", false, "for --schema and --cel: spare the faults in what a set does not change")
 	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a built-in validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
 	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module; javascript or rego; or an address: oci://… or https://…, and then @sha256:DIGEST")
@@ -141,15 +142,21 @@ func (s *source) candidate(ctx context.Context, base admit.Rule, v *vetting) (ca
 	if err != nil {
 		return candidate{}, err
 	}
-	data, err := e.Apply([]byte("{}"))
+	// The server refuses the keys of base that the validator cannot have, so only a flag removes a key.
+	maps.DeleteFunc(e, func(key string, value json.RawMessage) bool { return value == nil && !s.flags.Changed(key) })
+	data, err := json.Marshal(base)
+	if err == nil {
+		data, err = e.Apply(data)
+	}
 	if err != nil {
 		return candidate{}, err
 	}
-	if err := json.Unmarshal(data, &base); err != nil {
+	r := admit.Rule{Name: base.Name}
+	if err := json.Unmarshal(data, &r); err != nil {
 		return candidate{}, err
 	}
-	v.Edition, v.ignored = s.edition, s.withoutEffect(&base)
-	return candidate{build: v.New(base), module: m, vetting: v}, nil
+	v.Edition = s.edition
+	return candidate{build: v.New(r), module: m, vetting: v}, nil
 }
 
 // readModule returns the module that a flag or an argument names.

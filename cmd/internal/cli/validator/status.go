@@ -58,7 +58,7 @@ func printRules(out *cli.Output, all []admit.RuleStatus) error {
 		for _, r := range all {
 			state := formatState(r)
 			if r.Outdated != "" {
-				state += "; edition 1: " + r.Outdated
+				state += "; outdated: " + r.Outdated
 			}
 			if r.Weak != "" {
 				state += "; weak: " + r.Weak
@@ -139,7 +139,7 @@ func statusFields(r *admit.RuleStatus) []field {
 		lines = append(lines, field{"limit", r.NearLimit})
 	}
 	if r.Outdated != "" {
-		lines = append(lines, field{"outdated", r.Outdated})
+		lines = append(lines, field{"outdated", r.Outdated + "; 'grove validator upgrade " + r.Name + "' ends that"})
 	}
 	if r.Weak != "" {
 		lines = append(lines, field{"weak", r.Weak})

@@ -58,7 +58,7 @@ func testCommand(out *cli.Output) *cobra.Command {
 
 // compareFolder checks every rule of a folder, and runs all cases.
 func compareFolder(ctx context.Context, out *cli.Output, folder string, allowWeak bool) error {
-	rules, err := readFolder(ctx, folder)
+	rules, err := readFolder(ctx, folder, allowWeak)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -16,7 +15,6 @@ import (
 // vetting holds the flags that say how a command vets the rule that it writes.
 type vetting struct {
 	rules.Vetting
-	ignored []string // warnings about flags that have no effect
 }
 
 func (v *vetting) addFlag(flags *pflag.FlagSet) {
@@ -25,7 +23,7 @@ func (v *vetting) addFlag(flags *pflag.FlagSet) {
 
 // run calls write, which vets a rule and stores it, and prints the warnings.
 func (v *vetting) run(ctx context.Context, out *cli.Output, server rules.Requester, write func() error) error {
-	if err := v.Run(write); err != nil {
+	if err := write(); err != nil {
 		return err
 	}
 	v.conclude(ctx, out, server)
@@ -34,18 +32,13 @@ func (v *vetting) run(ctx context.Context, out *cli.Output, server rules.Request
 
 // conclude prints the warnings about the last rule, including those that depend on the cluster.
 func (v *vetting) conclude(ctx context.Context, out *cli.Output, server rules.Requester) {
-	v.WarnOfEdition(ctx, server)
 	v.WarnOfFormat(ctx, server)
 	v.warn(out)
 }
 
 // warn prints the warnings about the last rule.
 func (v *vetting) warn(out *cli.Output) {
-	warnings := v.Warnings
-	if !v.AllowWeak {
-		warnings = slices.Concat(warnings, v.ignored)
-	}
-	for _, warning := range warnings {
+	for _, warning := range v.Warnings {
 		fmt.Fprintln(out.Stderr, "warning:", warning)
 	}
 }

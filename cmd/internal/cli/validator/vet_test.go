@@ -1,40 +1,12 @@
 package validator
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf16"
-
-	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/rules"
-	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/sdk"
 )
-
-func TestAClusterWithoutTheKeyStrict(t *testing.T) {
-	typed, schema := admit.Rule{Builtin: "typed"}, admit.Rule{Schema: json.RawMessage(`{"format": "int32"}`)}
-	for _, reason := range []string{admit.NeedsLevel + " 4 for the key strict", `rule r: json: unknown field "strict"`} {
-		for _, test := range []struct {
-			rule                      admit.Rule
-			allowWeak, strict, warned bool
-		}{{typed, false, false, true}, {typed, false, true, false}, {schema, false, false, true}, {schema, true, false, false}} {
-			var stderr strings.Builder
-			v := vetting{Vetting: rules.Vetting{AllowWeak: test.allowWeak, Strict: test.strict}}
-			err := v.run(t.Context(), &cli.Output{Stderr: &stderr}, nil, func() error {
-				if v.Check(&test.rule); !test.rule.Strict {
-					return nil
-				}
-				return &sdk.Refusal{Reason: reason}
-			})
-			if warned := strings.Contains(stderr.String(), "below feature level 4"); warned != test.warned || (err != nil) != test.strict {
-				t.Errorf("%+v: %v, %q", test, err, &stderr)
-			}
-		}
-	}
-}
 
 func TestSpellingsOfASchemaFile(t *testing.T) {
 	const text = "type: object\r\nrequired: [büro]\r\n"

@@ -31,7 +31,7 @@ func Surroundings(ctx context.Context, c Cluster, prefix string) (Config, error)
 	name := strings.TrimSuffix(prefix, admit.SpaceMark)
 	reply, err := access.Do(ctx, c, access.Request{Do: access.ListSpaces, Name: name})
 	switch {
-	case errors.Is(err, sdk.CodeNoNode), errors.Is(err, sdk.CodeNoAuth), errors.Is(err, sdk.CodeUnimplemented):
+	case errors.Is(err, sdk.CodeNoNode), errors.Is(err, sdk.CodeNoAuth):
 		return cfg, nil // the name is older than spaces, or the user may not see the space
 	case err == nil && len(reply.Spaces) == 1:
 		cfg.Space = reply.Spaces[0]
@@ -48,19 +48,15 @@ func Anywhere(cfg Config) Config {
 	return cfg
 }
 
-// Prepare returns cfg with the rule that a server would store for a candidate, and v gets the warnings. Like a real change,
-// it tries again if the vetting has added a key that makes the rule invalid. It leaves a module's rule for [Open] to check.
-func Prepare(ctx context.Context, cfg Config, v *rules.Vetting, candidate rules.Candidate) (Config, error) {
-	err := v.Run(func() (err error) {
-		cfg.Rule, err = candidate()
-		if err != nil || cfg.Rule.Module != "" {
-			return err
-		}
-		r, err := Open(ctx, nil, cfg)
-		if err == nil {
-			r.Close()
-		}
-		return err
-	})
+// Prepare returns cfg with the rule that a server would store for a candidate. Only [Open] checks a module's rule.
+func Prepare(ctx context.Context, cfg Config, candidate rules.Candidate) (_ Config, err error) {
+	cfg.Rule, err = candidate()
+	if err != nil || cfg.Rule.Module != "" {
+		return cfg, err
+	}
+	r, err := Open(ctx, nil, cfg)
+	if err == nil {
+		r.Close()
+	}
 	return cfg, err
 }

@@ -2,6 +2,7 @@ package rehearse
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 
@@ -71,7 +72,7 @@ func (r *Rehearsal) install(ctx context.Context) error {
 			return ctx.Err()
 		}
 		reason := strings.TrimPrefix(verdict.Refusal.Reason, "rule "+r.name+": ")
-		return rules.Invalid(strings.Replace(reason, `module of validator "`+r.name+`"`, "the module", 1))
+		return errors.New(strings.Replace(reason, `module of validator "`+r.name+`"`, "the module", 1))
 	}
 	r.update(data)
 	return nil

@@ -103,7 +103,7 @@ func (r *Rehearsal) scanNode(ctx context.Context, source Source, created creatio
 	}
 	parent, _ := sdk.SplitPath(path)
 	if op.Data == nil && r.stage.keys.holdsKeys(parent) { // it is no key
-		if !r.rule.JudgesParent(path) {
+		if !r.door.JudgesParent(path) {
 			return nil
 		}
 		inUse, err := r.stage.keys.leadsToKey(ctx, path)

@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk/textfile"
@@ -34,12 +35,17 @@ var knownKeys = func() []string {
 	keys := []string{"paths", "exclude"}
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[admit.Rule]()) {
 		key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if !slices.Contains([]string{"", "-", "paths", "exclude", "before", "previous"}, key) {
+		if !slices.Contains([]string{"", "-", "paths", "exclude", "before", "previous"}, key) && !isHiddenKey(key) {
 			keys = append(keys, key)
 		}
 	}
 	return keys
 }()
+
+func isHiddenKey(key string) bool {
+	_, hidden := rules.HiddenKeys[key]
+	return hidden
+}
 
 func readRule(name, file string) (*Rule, error) {
 	text, err := textfile.Read(file)
@@ -73,7 +79,7 @@ func (r *Rule) parse(text string) error {
 	lines := source(strings.Split(text, "\n"))
 	for _, key := range slices.Sorted(maps.Keys(nodes)) {
 		node := nodes[key]
-		if !slices.Contains(knownKeys, key) {
+		if !slices.Contains(knownKeys, key) && !isHiddenKey(key) {
 			return fmt.Errorf("line %d: a rule has no key %.40q; its keys are %s", lineOf(document, key), key, strings.Join(knownKeys, ", "))
 		}
 		value, err := lines.value(&node)

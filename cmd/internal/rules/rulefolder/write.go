@@ -33,8 +33,9 @@ func Render(name string, data, code []byte) (map[string][]byte, error) {
 		return nil, err
 	}
 	files, top := map[string][]byte{}, &yaml.Node{Kind: yaml.MappingNode}
-	delete(keys, "before")
-	delete(keys, "previous")
+	maps.DeleteFunc(keys, func(key string, _ json.RawMessage) bool {
+		return key == "before" || key == "previous" || isHiddenKey(key)
+	})
 	for _, key := range slices.Concat(knownKeys, slices.Sorted(maps.Keys(keys))) { // then those of a later release
 		raw := keys[key]
 		if delete(keys, key); slices.Contains([]string{"", "null", `""`, usual[key]}, string(raw)) {

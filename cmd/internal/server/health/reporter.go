@@ -130,7 +130,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		v.Open = openNodes(s.Node.ACL, rules)
 	}
 	for _, rule := range rules {
-		if rule.Error != "" || rule.Quarantined != 0 || rule.Weak != "" || rule.Outdated != "" || rule.Failing || rule.NearLimit != "" {
+		if rule.Error != "" || rule.Quarantined != 0 || rule.Weak != "" || rule.Failing || rule.NearLimit != "" {
 			v.Rules = append(v.Rules, publicRule(rule, s.Node.AccountCounts().Spaces > 0))
 		}
 	}
@@ -179,9 +179,6 @@ func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
 	if hasSpaces && rule.Weak != "" {
 		rule.Weak = "'grove validator status' shows the cause to those who may read the rule"
 	}
-	if hasSpaces && rule.Outdated != "" {
-		rule.Outdated = "validates some writes differently"
-	}
 	if rule.Error != "" && strings.Contains(rule.Name, admit.SpaceMark) {
 		rule.Error = "'grove validator status' shows the cause to the team"
 	}
@@ -189,9 +186,8 @@ func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
 		rule.Name = space + admit.SpaceMark // the rest is the team's own
 	}
 	return doctor.Rule{
-		Name: rule.Name, Error: rule.Error, Quarantined: rule.Quarantined, LastFault: rule.LastFault, Weak: rule.Weak, WantStrict: rule.WantStrict,
-		Failing: rule.Failing, NearLimit: rule.NearLimit, Outdated: rule.Outdated, Updatable: rule.Updatable,
-		KeepsEdition: rule.Outdated != "" && rule.Module != "",
+		Name: rule.Name, Error: rule.Error, Quarantined: rule.Quarantined, LastFault: rule.LastFault, Weak: rule.Weak, Upgradable: rule.Upgradable,
+		Failing: rule.Failing, NearLimit: rule.NearLimit,
 	}
 }
 

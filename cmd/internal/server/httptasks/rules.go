@@ -79,9 +79,8 @@ func (Rules) Install(ctx context.Context, c http.Caller, r *http.Rule) error {
 func vetted(ctx context.Context, c http.Caller, r *http.Rule, write func(*rules.Vetting) error) error {
 	v := rules.Vetting{AllowWeak: r.AllowWeak}
 	v.ForWrite(ctx, &session{caller: c}, "allow_weak")
-	err := v.Run(func() error { return write(&v) })
+	err := write(&v)
 	if err == nil {
-		v.WarnOfEdition(ctx, &session{caller: c})
 		v.WarnOfFormat(ctx, &session{caller: c})
 		v.Warnings = append(v.Warnings, Rules{}.Impact(ctx, c, r.Name)...)
 	}
@@ -114,7 +113,7 @@ func (Rules) SetMode(ctx context.Context, c http.Caller, name, mode string) erro
 // Impact returns warnings about the stored nodes that an installed rule refuses. The front end calls it after SetMode.
 func (Rules) Impact(ctx context.Context, c http.Caller, name string) []string {
 	source := newReadable(ctx, c)
-	cfg, err := source.prepare(ctx, name, new(rules.Vetting), rules.Changed(ctx, &source.session, name, rules.Keep))
+	cfg, err := source.prepare(ctx, name, rules.Changed(ctx, &source.session, name, rules.Keep))
 	if err != nil {
 		return rehearse.Unscanned(name, err).Warnings()
 	}
@@ -151,11 +150,10 @@ func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial,
 	if err != nil {
 		return nil, err
 	}
-	cfg, err := source.prepare(ctx, r.Name, v, candidate, r.Paths...)
+	cfg, err := source.prepare(ctx, r.Name, candidate, r.Paths...)
 	if err != nil {
 		return nil, err
 	}
-	v.WarnOfEdition(ctx, &source.session)
 	v.WarnOfFormat(ctx, &session{caller: c})
 	cfg.Rule.Mode = admit.Enforce
 	impact := rehearse.Survey{Source: source, Limit: trialLimit}.Run(ctx, cmp.Or(r.Name, "the rule"), cfg)
@@ -174,13 +172,13 @@ func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial,
 }
 
 // prepare returns a candidate with the caller's identities, and with the space in its name unless a pattern is outside it.
-func (s *session) prepare(ctx context.Context, name string, v *rules.Vetting, candidate rules.Candidate, patterns ...string) (rehearse.Config, error) {
+func (s *session) prepare(ctx context.Context, name string, candidate rules.Candidate, patterns ...string) (rehearse.Config, error) {
 	cfg, err := rehearse.Surroundings(ctx, s, rules.SpacePrefix(name))
 	if err != nil {
 		return cfg, err
 	}
 	cfg.Rule.Paths = patterns
-	return rehearse.Prepare(ctx, rehearse.Anywhere(cfg), v, candidate)
+	return rehearse.Prepare(ctx, rehearse.Anywhere(cfg), candidate)
 }
 
 // readable is a session for a scan. It hides the nodes that the caller may not read, and visits at most maxNodes.

@@ -25,7 +25,7 @@ type dialect struct {
 }
 
 var (
-	// level3 is the dialect of release 0.3.0. An expression that it compiles keeps its meaning and its cost.
+	// level3 is the dialect of feature level 3. An expression that it compiles keeps its meaning and its cost.
 	level3 = &dialect{variables: variableNames, env: sync.OnceValues(func() (*cel.Env, error) {
 		return newEnv(ext.Strings(ext.StringsVersion(2)), declarations(), absenceFunctions())
 	})}

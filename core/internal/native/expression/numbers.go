@@ -66,7 +66,7 @@ func asDouble(n int64) any {
 	return float64(n)
 }
 
-// bigInt is an integer that keeps all its digits where CEL would use a double. Its type is double, as in earlier releases.
+// bigInt is an integer that keeps all its digits where CEL would use a double. Its type is double, as stored rules expect.
 // The operators in operators.go know it.
 type bigInt struct{ n *big.Int }
 

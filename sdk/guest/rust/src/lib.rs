@@ -70,7 +70,7 @@ pub fn log_panic(message: impl core::fmt::Display, place: Option<&core::panic::L
     }
 }
 
-// A module that calls one of the next four needs feature level 4. `op` is the index of an operation in `Write::ops`.
+// In the next four, `op` is the index of an operation in `Write::ops`.
 
 /// Tells the client something if the write succeeds. Outside of a module it does nothing.
 pub fn warn(op: usize, reason: impl AsRef<[u8]>) {
