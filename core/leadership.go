@@ -530,3 +530,17 @@ func (o outages) drain(ctx context.Context) {
 		return time.Since(busy) >= idleTime
 	})
 }
+
+// PrepareStop lets the node close without failing a request. A pod waits until that takes no majority from a StatefulSet
+// that shrinks, and reports whether it has left the cluster for that. Otherwise a leader hands over, and the node signals
+// sdk.OutageStopping. The caller then ends the frontends, and calls Close.
+func (n *Node) PrepareStop(ctx context.Context) (left bool) {
+	if n.log.PrepareStop(ctx) {
+		return true
+	}
+	if term := n.leadership.OwnTerm(); term != 0 && len(n.store.OtherMembers(n.cfg.ID)) > 0 {
+		_ = n.handover.Run(ctx, term, n.log.HandOver) // Close tries again, and logs the failure
+	}
+	n.outages.drain(ctx)
+	return false
+}

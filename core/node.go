@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -403,4 +404,12 @@ func (c *change) signal() {
 // error if the id is not that of a member. A member that takes no links closes the connection.
 func (n *Node) Link(ctx context.Context, member string) (net.Conn, error) {
 	return n.log.Link(ctx, member)
+}
+
+// ACL returns the ACL of a path in this node's tree, or nil if the path does not exist. It checks no permission.
+func (n *Node) ACL(path string) []sdk.ACL {
+	return store.Get(n.store, func(s *fsm.State) []sdk.ACL {
+		_, acl, _, _ := s.Tree.Get(path)
+		return slices.Clone(acl)
+	})
 }

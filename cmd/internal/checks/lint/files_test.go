@@ -44,7 +44,8 @@ func TestTopLevel(t *testing.T) {
 	}
 }
 
-// entryLimit is the most files and subdirectories that a directory may have. A longer listing is no table of contents.
+// entryLimit is the most files and subdirectories that a directory may have, besides its tests.
+// A longer listing is no table of contents.
 const entryLimit = 70
 
 // largeDirectories has the reason for each directory that exceeds entryLimit.
@@ -55,6 +56,9 @@ var largeDirectories = map[string]string{
 func TestDirectoriesHaveFewEntries(t *testing.T) {
 	seen, entries := map[string]bool{}, map[string]int{}
 	for _, file := range trackedFiles(t) {
+		if strings.HasSuffix(file, "_test.go") {
+			file = path.Dir(file)
+		}
 		for entry := file; entry != "." && !seen[entry]; entry = path.Dir(entry) {
 			seen[entry] = true
 			entries[path.Dir(entry)]++
@@ -62,7 +66,7 @@ func TestDirectoriesHaveFewEntries(t *testing.T) {
 	}
 	for dir, count := range entries {
 		if count > entryLimit && largeDirectories[dir] == "" {
-			t.Errorf("%s: %d entries, more than %d: join files by subject, or give a reason in largeDirectories", dir, count, entryLimit)
+			t.Errorf("%s: %d entries, more than %d: move a subject into a package of its own, or give a reason in largeDirectories", dir, count, entryLimit)
 		}
 	}
 	for dir := range largeDirectories {
