@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/grove-coordination/grove/cmd/internal/checks/promised"
 )
 
 const (
@@ -16,8 +18,8 @@ const (
 	apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
 )
 
-// Every package that another module can import has all exported names of the release, and a program that uses them still
-// compiles. The test builds no program, so it is quick when it runs alone.
+// Every promised package has all exported names of the release, and a program that uses them still compiles. The test builds
+// no program, so it is quick when it runs alone.
 func TestPackages(t *testing.T) {
 	t.Parallel()
 	release, today := *sourceOfRelease, sourceOfToday
@@ -25,18 +27,14 @@ func TestPackages(t *testing.T) {
 	run(t, tool, "env", "GOBIN="+tool, "go", "install", apidiff)
 	tool = filepath.Join(tool, "apidiff")
 
-	commands := strings.Fields(run(t, release, "go", "list", "-f", `{{if eq .Name "main"}}{{.ImportPath}}{{end}}`, "./..."))
 	changes := slices.DeleteFunc(incompatible(t, []string{tool, "-m"}, module, module, release, today),
-		func(change string) bool { return inOneOf(commands, change) })
+		func(change string) bool { return !isPromised(change) })
 	changes = followAliases(t, tool, release, today, changes)
 	forWasm := []string{"GOOS=wasip1", "GOARCH=wasm", tool}
 	changes = append(changes, incompatible(t, forWasm, module+"/sdk/guest", module+"/sdk/guest", release, today)...)
 
 	for _, change := range changes {
-		// FeatureLevel is the newest level, so it must grow.
-		if !strings.HasPrefix(change, "./core.FeatureLevel: value changed") {
-			differs(t, "incompatible change: %s", change)
-		}
+		differs(t, "incompatible change: %s", change)
 	}
 }
 
@@ -93,10 +91,10 @@ func followAliases(t *testing.T, tool, release, today string, changes []string) 
 	return rest
 }
 
-// inOneOf reports whether a line of apidiff is about one of the packages.
-func inOneOf(packages []string, change string) bool {
+// isPromised reports whether a line of apidiff is about a promised package.
+func isPromised(change string) bool {
 	subject, _, _ := strings.Cut(change, ": ")
-	return slices.ContainsFunc(packages, func(name string) bool {
-		return subject == "package "+name || strings.HasPrefix(subject, "."+strings.TrimPrefix(name, module)+".")
+	return slices.ContainsFunc(promised.Packages, func(path string) bool {
+		return subject == "package "+module+"/"+path || strings.HasPrefix(subject, "./"+path+".")
 	})
 }
