@@ -1,6 +1,9 @@
 """Uses the console as people do, checks the effects on the server, and makes pictures of it.
 
-browse.py GROVE DEX FOLDER PICTURES: the programs of the server and of Dex, a folder for their data, and one for the pictures
+browse.py GROVE DEX FOLDER PICTURES [NAME...]
+
+GROVE and DEX are the programs, FOLDER gets their data, and PICTURES the pictures. Each NAME selects a file, such as
+view_lists, or a check, such as ends_sessions. Some checks continue where the check before them has ended.
 """
 
 import pathlib
@@ -23,12 +26,22 @@ import view_search
 import view_subtrees
 import view_validators
 import with_dex
-from grove_api import server, wait
+from grove_api import Api, server, wait
 from page import PROXY_HOST, Page
 
+Check = Callable[[Page, Any], None]
+NAMES = set(sys.argv[5:])
+ran: set[str] = set()  # the checks that have run, and their files
 
-def run(checks: Iterable[Callable[[Page, Any], None]], page: Page, servers: object) -> None:
-    for check in checks:
+
+def selected(checks: Iterable[Check]) -> list[Check]:
+    """Returns the checks that the command line names, or all if it names none."""
+    return [check for check in checks if not NAMES or NAMES & {check.__name__, check.__module__}]
+
+
+def run(checks: Iterable[Check], page: Page, servers: object) -> None:
+    for check in selected(checks):
+        ran.update((check.__name__, check.__module__))
         began = time.monotonic()
         try:
             check(page, servers)
@@ -42,49 +55,50 @@ def run(checks: Iterable[Callable[[Page, Any], None]], page: Page, servers: obje
 
 def run_secured(grove: str, folder: pathlib.Path, page: Page) -> None:
     """Checks a secured cluster."""
-    with secured_cluster.cluster(grove, folder / "secured") as members:
-        secured_cluster.settle(members)
-        run([*secured_cluster.CHECKS, secured_cluster.shows_failures], page, members)
+    if checks := selected([*secured_cluster.CHECKS, secured_cluster.shows_failures]):
+        with secured_cluster.cluster(grove, folder / "secured") as members:
+            secured_cluster.settle(members)
+            run(checks, page, members)
 
 
-def run_accounts(grove: str, dex: str, folder: pathlib.Path, page: Page) -> None:
-    """Checks a server with accounts, and one with a provider."""
-    with server(grove, folder / "accounts") as api:
-        wait(lambda: api.status("POST", "roles", {"name": "first"}) == 200, "the server has the feature level of accounts")
-        run(view_access.CHECKS, page, api)
-    with with_dex.prepared(grove, dex, folder / "provider") as provider:
-        run(with_dex.CHECKS, page, provider)
+def run_single(
+    grove: str, folder: pathlib.Path, page: Page, checks: Iterable[Check], fill: Callable[[Api], object], *flags: str
+) -> None:
+    """Runs checks on a server of their own, which fill prepares."""
+    if checks := selected(checks):
+        with server(grove, folder, *flags) as api:
+            fill(api)
+            if NAMES:  # the check that loads the page may be left out
+                page.load(api.url)
+            run(checks, page, api)
 
 
-def run_owner(grove: str, folder: pathlib.Path, page: Page) -> None:
-    """Checks a server that requires a login, as the owner of a space."""
-    flags = "--etcd.listen=127.0.0.1:0", "--nats.enabled=true", "--nats.listen=127.0.0.1:0"
-    with server(grove, folder / "owner", "--zookeeper.require=digest,sasl", *flags) as api:
-        as_owner.fill(api)
-        run(as_owner.CHECKS, page, api)
+def await_accounts(api: Api) -> None:
+    wait(lambda: api.status("POST", "roles", {"name": "first"}) == 200, "the server has the feature level of accounts")
 
 
 def main() -> None:
     grove, dex, folder, pictures = sys.argv[1], sys.argv[2], pathlib.Path(sys.argv[3]), pathlib.Path(sys.argv[4])
+    etcd, nats = "--etcd.listen=127.0.0.1:0", ("--nats.enabled=true", "--nats.listen=127.0.0.1:0")
     page = Page(folder, pictures)
     try:
-        run_accounts(grove, dex, folder, page)
-        run_owner(grove, folder, page)
-        flags = "--nats.enabled=true", "--nats.listen=127.0.0.1:0", f"--http.hosts={PROXY_HOST}"
-        with server(grove, folder / "single", *flags) as api:
-            view_nodes.fill(api)
-            views = view_overview, view_nodes, view_subtrees, view_search, view_validators, view_lists, view_consumers
-            for view in (*views, view_hosts, behind_proxy):
-                run(view.CHECKS, page, api)
-        with server(grove, folder / "keys", "--etcd.listen=127.0.0.1:0") as api:
-            view_keys.fill(api)
-            run(view_keys.CHECKS, page, api)
-        with server(grove, folder / "huge", "--zookeeper.max_frame=9MiB") as api:
-            run([view_nodes.cuts_huge_data], page, api)
+        run_single(grove, folder / "accounts", page, view_access.CHECKS, await_accounts)
+        if selected(with_dex.CHECKS):
+            with with_dex.prepared(grove, dex, folder / "provider") as provider:
+                run(with_dex.CHECKS, page, provider)
+        login = "--zookeeper.require=digest,sasl"
+        run_single(grove, folder / "owner", page, as_owner.CHECKS, as_owner.fill, login, etcd, *nats)
+        views = view_overview, view_nodes, view_subtrees, view_search, view_validators, view_lists, view_consumers
+        checks = [check for view in (*views, view_hosts, behind_proxy) for check in view.CHECKS]
+        run_single(grove, folder / "single", page, checks, view_nodes.fill, *nats, f"--http.hosts={PROXY_HOST}")
+        run_single(grove, folder / "keys", page, view_keys.CHECKS, view_keys.fill, etcd)
+        run_single(grove, folder / "huge", page, [view_nodes.cuts_huge_data], lambda _: None, "--zookeeper.max_frame=9MiB")
         run_secured(grove, folder, page)
         page.leave()
-        assert not (unused := page.shown - page.used), f"no check uses these controls: {sorted(unused)}"
-        print(f"ok console: all {len(page.shown)} controls are used")
+        assert not (unknown := NAMES - ran), f"there are no such checks: {sorted(unknown)}"
+        unused = sorted(page.shown - page.used)
+        assert NAMES or not unused, f"no check uses these controls: {unused}"
+        print(f"these checks do not use: {unused}" if NAMES else f"ok console: all {len(page.shown)} controls are used")
     finally:
         page.browser.quit()
 

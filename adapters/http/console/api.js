@@ -8,13 +8,19 @@ const base = new URL("../v1/", import.meta.url);
 
 let authorization = "", refused;
 
-/** An error as the server names it, such as NoNode. */
+/** An error as the server names it, such as NoNode. unknown says that a write may have been made; otherwise it was refused. */
 export class Failure extends Error {
-  constructor(status, name, message) {
+  constructor(status, name, message, unknown = false) {
     super(message);
-    Object.assign(this, { status, name });
+    Object.assign(this, { status, name, unknown });
   }
 }
+
+/** Makes the error for a request without an answer of the server. @param {string} method */
+const noAnswer = (method, status = 0, why = "the server does not answer") => {
+  const unknown = method !== "GET" && (status === 0 || status >= 500);
+  return new Failure(status, "NoAnswer", unknown ? `${why}; the change may have been made` : why, unknown);
+};
 
 /** These make a login, which is the value of the header Authorization. */
 export const basic = (user, password) => "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode(user + ":" + password)));
@@ -51,12 +57,12 @@ async function send(method, path, query, body, signal, trial, keepalive = false)
       { method, headers, signal, keepalive, credentials: "same-origin", body: body === undefined ? undefined : JSON.stringify(body) });
   } catch (error) {
     if (error.name === "AbortError") throw error;
-    throw new Failure(0, "NoAnswer", method === "GET" ? "the server does not answer" : "the server does not answer; the change may have been made");
+    throw noAnswer(method);
   }
   if (response.ok) return response;
-  const doubt = method !== "GET" && response.status >= 500 ? "; the change may have been made" : "";
-  const problem = await response.json().catch(() => ({ error: "NoAnswer", message: `the server or a proxy answers with status ${response.status}${doubt}` }));
-  const failure = new Failure(response.status, problem.error, problem.message);
+  const problem = await response.json().catch(() => null);
+  const failure = problem?.error && problem.message ? new Failure(response.status, problem.error, problem.message, problem.unknown_outcome === true)
+    : noAnswer(method, response.status, `the server or a proxy answers with status ${response.status}`);
   const refusesLogin = failure.status === 401 || failure.name === "Busy" && failure.status === 429;
   if (refusesLogin && login && !trial && login === authorization) refused(failure);
   throw failure;
@@ -64,7 +70,7 @@ async function send(method, path, query, body, signal, trial, keepalive = false)
 
 /** Returns the answer to a write, and shows its warnings of validators. The answer to a copy has them as texts, among others. */
 async function write(...request) {
-  const answer = await (await send(...request)).json();
+  const answer = await (await send(...request)).json().catch(() => Promise.reject(noAnswer(request[0])));
   const needsPath = ({ validator, path, reason }) => !reason.startsWith(`${path}: `) && path !== rulePath(validator);
   const describe = (one) => `warning of ${one.validator}: ${needsPath(one) ? `${one.path}: ` : ""}${one.reason}`;
   showWarnings((answer.warnings ?? []).map((one) => (one.reason === undefined ? one : describe(one))).filter((text) => text.startsWith("warning of ")));
@@ -72,6 +78,21 @@ async function write(...request) {
 }
 
 export const get = async (path, query = {}, signal = undefined) => (await send("GET", path, query, undefined, signal)).json();
+
+/**
+ * Reads a list page by page, until it has 5,000 entries. more says that the server has further entries.
+ * @param {string} route also the key of the entries in an answer
+ * @returns {Promise<{entries: any[], more: boolean, pages: any[]}>}
+ */
+export async function getAll(route, query = {}, signal = undefined) {
+  const pages = [], entries = [];
+  do {
+    pages.push(await get(route, { ...query, after: pages.at(-1)?.next }, signal));
+    entries.push(...pages.at(-1)[route]);
+  } while (pages.at(-1).next && entries.length < 5000);
+  return { entries, more: Boolean(pages.at(-1).next), pages };
+}
+
 export const post = (path, body, login = undefined) => write("POST", path, {}, body, undefined, login);
 export const change = (path, name, body, login = undefined) => write("PATCH", path, { name }, body, undefined, login);
 export const put = (path, body) => write("PUT", path, {}, body);

@@ -1,8 +1,9 @@
 // The view of the NATS consumers, and how far each is behind.
 
 import * as api from "./api.js";
-import { ago, badge, count, element, number, say, table } from "./dom.js";
+import { ago, badge, count, element, number, say } from "./dom.js";
 import { Poll } from "./poll.js";
+import { listTable } from "./table.js";
 
 const consumers = new Poll((signal) => api.get("consumers", {}, signal).catch((error) => {
   if (error.name !== "Unimplemented") throw error;
@@ -22,5 +23,5 @@ export const consumersView = {
   draw: () => [element("h1", {}, "NATS consumers"), consumers.show(({ consumers: all, note }) => [
     note && say("warning", note),
     all.length === 0 ? !note && say("quiet", "There are none that you may see.")
-      : table(["consumer", "stream", "lag", "not delivered", "not acknowledged", "redelivered", "last delivery"], all.map(row), { class: "consumers" })])],
+      : listTable("consumers", ["consumer", "stream", "lag", "not delivered", "not acknowledged", "redelivered", "last delivery"], all, row)])],
 };

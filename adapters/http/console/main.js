@@ -15,6 +15,7 @@ import { rolesView } from "./roles.js";
 import { Search } from "./search.js";
 import { spacesView } from "./spaces.js";
 import { status } from "./status.js";
+import { forgetLists } from "./table.js";
 import { drawTabs, frontendNames, tabs } from "./tabs.js";
 import { tokensView } from "./tokens.js";
 import { usersView } from "./users.js";
@@ -94,6 +95,7 @@ function loginChanged() {
   for (const poll of [status, counters, frontendNames]) poll.retry();
   for (const view of lists.values()) for (const poll of [...view.polls, ...(view.pollsOfTeams ?? [])]) poll.reset();
   showWarnings([]);
+  forgetLists();
   keys.reset();
   search.reset();
   can.reset();
