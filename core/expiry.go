@@ -116,7 +116,7 @@ func describe(who []sdk.Identity) (args []any) {
 	for _, identity := range who {
 		switch identity.Scheme {
 		case "ip":
-			args = append(args, "client", identity.ID)
+			args = []any{"client", identity.ID}
 		case sdk.SchemeDigest:
 			name, _, _ := strings.Cut(identity.ID, ":")
 			users = append(users, identity.Scheme+":"+name)

@@ -27,6 +27,7 @@ var (
 // login tells the senders of requests apart. Requests with the same login share a session. It has no secret.
 type login struct {
 	address    string            // without the port
+	addresses  int               // identities that the address proves; see clientip.Identities
 	subject    string            // of the client certificate; "" for none
 	credential string            // names the password or the token of an account, with any local credential; "" for none
 	password   [sha256.Size]byte // a salted hash of a user and a password that belong to no account
@@ -69,7 +70,8 @@ func (g *logins) routes() []route { return []route{{"GET /v1/whoami", "path", pl
 // identify sets the login and the proof of a call. It returns an error if the server does not serve this caller.
 func (g *logins) identify(c *call) error {
 	c.login.address = clientip.Of(c.r.RemoteAddr)
-	c.proof.who = []sdk.Identity{{Scheme: "ip", ID: c.login.address}}
+	c.proof.who = clientip.Identities(c.r.RemoteAddr)
+	c.login.addresses = len(c.proof.who)
 	if g.edition != nil {
 		c.login.edition = g.edition()
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/clientip"
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
@@ -188,7 +189,7 @@ func (c *conn) confirmSASL() error {
 // identities are what the connection has proved by itself: where it comes from, and the subject of a client certificate
 // that was verified. It is called after the first frame, so TLS has shaken hands.
 func (c *conn) identities() []sdk.Identity {
-	who := []sdk.Identity{{Scheme: "ip", ID: c.address}}
+	who := clientip.Identities(c.socket.RemoteAddr().String())
 	socket, ok := c.socket.(*tls.Conn)
 	if !ok {
 		return who

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"net"
 	"net/netip"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // Of returns the IP address in the remote address of a connection: no port, no zone, and IPv4 as such even where it comes
@@ -21,4 +23,13 @@ func Of(remote string) string {
 		return "127.0.0.1"
 	}
 	return ip.String()
+}
+
+// Identities returns what the remote address proves to an ACL. A client at ::1 has both loopback addresses.
+func Identities(remote string) []sdk.Identity {
+	who := []sdk.Identity{{Scheme: "ip", ID: Of(remote)}}
+	if host, _, _ := net.SplitHostPort(remote); host == "::1" {
+		who = append(who, sdk.Identity{Scheme: "ip", ID: host})
+	}
+	return who
 }

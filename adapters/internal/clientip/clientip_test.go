@@ -12,3 +12,12 @@ func TestOf(t *testing.T) {
 		}
 	}
 }
+
+func TestAnACLForEitherLoopbackAddressAdmitsAClientAtIPv6(t *testing.T) {
+	if who := Identities("[::1]:5"); len(who) != 2 || who[0].ID != "127.0.0.1" || who[1].ID != "::1" {
+		t.Errorf("at ::1: %v", who)
+	}
+	if who := Identities("127.0.0.1:5"); len(who) != 1 || who[0].ID != "127.0.0.1" {
+		t.Errorf("at 127.0.0.1: %v", who)
+	}
+}

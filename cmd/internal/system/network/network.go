@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
+	"net/url"
 
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -82,7 +83,17 @@ func AdminClient(ctx context.Context) *http.Client {
 	if _, ok := ctx.Value(key{}).(Network); ok {
 		return HTTPClient(ctx, nil)
 	}
-	return &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
+	return &http.Client{Transport: &http.Transport{Proxy: unlessLogin(http.ProxyFromEnvironment), DisableKeepAlives: true}}
+}
+
+// unlessLogin keeps a request with a login from the proxy, which could read it.
+func unlessLogin(proxy func(*http.Request) (*url.URL, error)) func(*http.Request) (*url.URL, error) {
+	return func(r *http.Request) (*url.URL, error) {
+		if r.Header.Get("Authorization") != "" {
+			return nil, nil
+		}
+		return proxy(r)
+	}
 }
 
 // DownloadClient returns a client for the internet, which uses the proxy that the environment names.

@@ -3,6 +3,7 @@ package network
 import (
 	"crypto/tls"
 	"net/http"
+	"net/url"
 	"testing"
 )
 
@@ -16,5 +17,15 @@ func TestWhichClientsUseAProxy(t *testing.T) {
 	}
 	if !usesProxy(DownloadClient(t.Context())) || !usesProxy(AdminClient(t.Context())) {
 		t.Error("the client for downloads or for an admin port ignores the proxy")
+	}
+}
+
+func TestALoginNeverReachesTheProxy(t *testing.T) {
+	proxy := unlessLogin(http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy"}))
+	for login, want := range map[string]bool{"": true, "Bearer secret": false} {
+		got, err := proxy(&http.Request{Header: http.Header{"Authorization": {login}}})
+		if err != nil || (got != nil) != want {
+			t.Errorf("with the login %q: proxy %v, error %v", login, got, err)
+		}
 	}
 }
