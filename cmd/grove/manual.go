@@ -39,7 +39,7 @@ var parts = []struct {
 		"commands", "cli", "files-reference", "settings", "metrics", "limits", "known-limitations", "access", "logs",
 		"zookeeper", "etcd-reference", "http", "nats-reference", "validator-reference", "frontend-reference", "recipes",
 		"history-reference", "cluster-reference", "backup-reference", "migration-reference", "integrity", "applications",
-		"upgrade-notes", "older", "benchmarks", "design", "contributing",
+		"upgrade-notes", "benchmarks", "design", "contributing",
 	}},
 }
 

@@ -268,9 +268,9 @@ var fixedLimits = []struct{ text, number, dir, source string }{
 }
 
 // TestLimitsAreThoseOfTheSource: limits without a key are constants. A constant that has changed is wrong here and in
-// limits.md, older.md or core/DESIGN.md.
+// limits.md, access.md or core/DESIGN.md.
 func TestLimitsAreThoseOfTheSource(t *testing.T) {
-	rows := slices.Concat(limitRows(t, "limits"), limitRows(t, "older"), limitRows(t, coreDesign))
+	rows := slices.Concat(limitRows(t, "limits"), limitRows(t, "access"), limitRows(t, coreDesign))
 	p, _ := readPage("limits")
 	for _, limit := range fixedLimits {
 		if !packageHas(t, limit.dir, limit.source) {
@@ -283,7 +283,7 @@ func TestLimitsAreThoseOfTheSource(t *testing.T) {
 				strings.Contains(strings.Join(row, "|"), " "+limit.number)
 		}
 		if !said {
-			t.Errorf("limits.md, older.md and core/DESIGN.md have no row or section %q with %s", limit.text, limit.number)
+			t.Errorf("limits.md, access.md and core/DESIGN.md have no row or section %q with %s", limit.text, limit.number)
 		}
 	}
 }

@@ -68,7 +68,7 @@ func checkIneffective(found *Findings, c *config.Config) {
 	}
 	for _, super := range c.Super {
 		if err := identity.Check(super); err != nil {
-			found.warn("settings", "grove manual older", "auth.super: %w", err)
+			found.warn("settings", "grove manual access", "auth.super: %w", err)
 		}
 	}
 	if _, err := c.KerberosKeys(); err != nil {

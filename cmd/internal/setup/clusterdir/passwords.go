@@ -58,7 +58,7 @@ func (u *saslUsers) remove(name string) error {
 type natsUsers struct{ text string }
 
 func newNATSUsers() *natsUsers {
-	return &natsUsers{"# The users of NATS. 'grove manual older' shows how to limit their permissions.\n" + originalNote +
+	return &natsUsers{"# The users of NATS. 'grove manual access' shows how to limit their permissions.\n" + originalNote +
 		"authorization {\n  users: [\n  ]\n}\n"}
 }
 
