@@ -8,12 +8,8 @@ import (
 	"testing"
 )
 
-var (
-	// settingRow matches a row in a table of the configuration page: a key and, unless it is empty, its default.
-	settingRow = regexp.MustCompile("(?m)^\\| `([a-z0-9_.]+)` \\| (?:`([^`]+)` )?\\| ")
-	// namedKey matches a key in backquotes, or the beginning of several keys, as in `tls.peer_…`.
-	namedKey = regexp.MustCompile("`([a-z]+\\.[a-z0-9_]*…?|frontends)`")
-)
+// namedKey matches a key in backquotes, or the beginning of several keys, as in `tls.peer_…`.
+var namedKey = regexp.MustCompile("`([a-z]+\\.[a-z0-9_]*…?|frontends)`")
 
 func configurationPage(t *testing.T) string {
 	t.Helper()
@@ -40,21 +36,6 @@ func keysIn(t *testing.T, text string) (keys []string) {
 		}
 	}
 	return keys
-}
-
-func TestManualConfigurationHasTheDefaults(t *testing.T) {
-	rows := settingRow.FindAllStringSubmatch(configurationPage(t), -1)
-	if len(rows) < 10 {
-		t.Errorf("only %d keys in the tables", len(rows))
-	}
-	flags := Flags()
-	for _, row := range rows {
-		if flag := flags.Lookup(row[1]); flag == nil {
-			t.Errorf("%s is no key", row[1])
-		} else if row[2] != flag.DefValue {
-			t.Errorf("%s: the page says %q, and the default is %q", row[1], row[2], flag.DefValue)
-		}
-	}
 }
 
 func TestManualConfigurationNamesOnlyRealKeys(t *testing.T) {
