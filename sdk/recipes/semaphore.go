@@ -20,6 +20,9 @@ import (
 // It shares a path with InterProcessSemaphoreV2 of Curator, or with Semaphore of kazoo, which refuses programs with another
 // limit. No layout suits both, because kazoo counts Curator's folders as leases. So the recipe uses Curator's layout until
 // it finds kazoo's lock, the node Path-__lock__. Until then each lease has a twin that kazoo counts.
+// At that change, waiters can be delayed for a minute or two, until the server has removed Curator's empty nodes. To
+// share with kazoo, a program needs the permissions for that node too. To return the path to Curator, stop all
+// programs and delete that node.
 type Semaphore struct {
 	Client *client.Client
 	Path   string    // the node of the semaphore; made when missing
