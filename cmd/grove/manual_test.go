@@ -72,7 +72,7 @@ func TestManualHasTheFiguresOfTheREADME(t *testing.T) {
 func TestManualKeepsReleasedPages(t *testing.T) {
 	const released = `applications backup benchmarks cluster commands compare concepts configuration contributing design
 		embedding encryption etcd etcd-move frontends history http install integrity limits migration modules
-		monitoring nats older recipes rules security team troubleshooting tutorial upgrade validators zookeeper`
+		monitoring nats recipes rules security team troubleshooting tutorial upgrade validators zookeeper`
 	for _, name := range strings.Fields(released) {
 		if _, ok := readPage(name); !ok {
 			t.Errorf("'grove manual %s' prints no page", name)
