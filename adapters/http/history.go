@@ -6,6 +6,9 @@ import (
 	"errors"
 	"math"
 	"net/http"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/history"
@@ -19,6 +22,7 @@ func (h histories) routes() []route {
 		{"GET /v1/history", "path", plain, onPath(h.getHistory)},
 		{"GET /v1/version", "path version number", plain, onPath(h.getVersion)},
 		{"GET /v1/diff", "path from to numbers", plain, onPath(h.getDiff)},
+		{"POST /v1/diff", "", plain, withBody(h.compareTexts)},
 		{"POST /v1/rollback", "", plain, withBody(h.rollBack)},
 	}
 }
@@ -156,11 +160,61 @@ func (h histories) getDiff(c *call, path string) (any, error) {
 	return body, nil
 }
 
+// texts is the body of a request for the diff of data that is not stored yet.
+type texts struct {
+	Before string `json:"before"`
+	After  string `json:"after"`
+}
+
+func (h histories) compareTexts(c *call, t *texts) (any, error) {
+	if len(t.Before)+len(t.After) > MaxFile {
+		return nil, errTooLarge("the two texts have more than 4 MiB; compare them with another program")
+	}
+	_, err := c.identities() // only a caller who can open a session makes the server work
+	if err != nil {
+		return nil, err
+	}
+	before, after := []byte(t.Before), []byte(t.After)
+	err = c.account.keep(c.ctx, sdk.ForWork, parsingCost(before)+parsingCost(after))
+	if err != nil {
+		return nil, err
+	}
+	return map[string]string{"diff": string(diff.Diff("before", before, "after", after))}, nil
+}
+
+// guardedClient writes a node only if it still has an mzxid. 0 stands for a missing node.
+type guardedClient struct {
+	historyClient
+	path  string
+	mzxid int64
+}
+
+// Do implements history.Client.
+func (g guardedClient) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	changed := &failure{http.StatusPreconditionFailed, "BadVersion", g.path + ": mzxid does not match; nothing was changed"}
+	if op.Path != g.path || !changesState(&op) || op.Kind != sdk.OpSetData && g.mzxid == 0 {
+		return g.historyClient.Do(ctx, op)
+	} else if op.Kind != sdk.OpSetData {
+		return sdk.Result{}, changed
+	}
+	check := sdk.Op{Kind: sdk.OpCheckZxid, Path: g.path, Zxid: g.mzxid}
+	result, err := g.historyClient.Do(ctx, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{check, op}})
+	if f, ok := errors.AsType[*failure](err); ok {
+		return result, f.saying("%s", strings.TrimPrefix(f.message, "ops[1]: "))
+	} else if err != nil {
+		return result, err
+	} else if result.Multi[0].Code != sdk.OK {
+		return result, changed
+	}
+	return sdk.Result{Stat: result.Multi[1].Stat}, result.Multi[1].Code.Err()
+}
+
 // restoring is the body of a request that restores the data of an earlier version.
 type restoring struct {
 	Path   string `json:"path"`
 	To     *int32 `json:"to"`
 	Number *int64 `json:"number"` // of the change, if several have that version
+	Mzxid  *int64 `json:"mzxid"`  // that the node must have; 0 if it must be missing
 
 	AllowNewReaders bool `json:"allow_new_readers"`
 }
@@ -196,7 +250,11 @@ func (h histories) rollBack(c *call, r *restoring) (any, error) {
 	if r.AllowNewReaders {
 		restore = history.RestoreForNewReaders
 	}
-	restored, err := restore(c.ctx, historyClient{c}, r.Path, *r.To, number)
+	var client history.Client = historyClient{c}
+	if r.Mzxid != nil {
+		client = guardedClient{historyClient{c}, r.Path, *r.Mzxid}
+	}
+	restored, err := restore(c.ctx, client, r.Path, *r.To, number)
 	if err != nil {
 		return nil, historyFailure(err, r.Path)
 	}

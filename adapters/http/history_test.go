@@ -137,3 +137,34 @@ func TestRestoringLocksNobodyOut(t *testing.T) {
 		a.fails("GET", "/v1/node?path=/h", "", 403, "NoAuth")
 	})
 }
+
+// TestGuardedRollback: with an mzxid, a rollback replaces only the data that its sender has seen.
+func TestGuardedRollback(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		for _, path := range []string{"/grove", "/grove/history", "/grove/history/on"} {
+			a.send("POST", "/v1/node", `{"path":"`+path+`"}`)
+		}
+		a.ask("POST", "/v1/node", `{"path":"/grove/history/on/%2Fh","data":"{\"keep\":9}"}`, nil)
+		var first, second struct{ Zxid int }
+		a.ask("POST", "/v1/node", `{"path":"/h","data":"first"}`, &first)
+		a.ask("PUT", "/v1/node", `{"path":"/h","data":"second"}`, &second)
+		seen := func(mzxid int) string { return `{"path":"/h","to":0,"mzxid":` + jsonNumber(mzxid) + `}` }
+		a.fails("POST", "/v1/rollback", seen(first.Zxid), 412, "BadVersion")
+		a.fails("POST", "/v1/rollback", seen(0), 412, "BadVersion")
+		a.has("POST", "/v1/rollback", seen(second.Zxid), `"version":2`)
+		a.ask("DELETE", "/v1/node?path=/h", "", nil)
+		a.fails("POST", "/v1/rollback", seen(second.Zxid), 412, "BadVersion")
+		a.has("POST", "/v1/rollback", seen(0), `"version":0`)
+	})
+}
+
+// TestDiffOfTexts: the server compares texts that are not stored, up to a limit.
+func TestDiffOfTexts(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		a.has("POST", "/v1/diff", `{"before":"a\nb\n","after":"a\nc\n"}`, ` a\n-b\n+c\n`)
+		a.has("POST", "/v1/diff", `{"before":"`+strings.Repeat("x", http.MaxFile)+`","after":""}`, `-xxx`)
+		a.fails("POST", "/v1/diff", `{"before":"`+strings.Repeat("x", http.MaxFile)+`","after":"y"}`, 413, "TooLarge")
+	})
+}

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonop"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access/granted"
 	"github.com/grove-coordination/grove/sdk/budget"
@@ -21,14 +23,74 @@ const (
 	mostKeyReads = 20   // of searchNodes keys each, for one answer
 )
 
-// keys lists the keys of etcd's clients.
+// keys lists, creates and deletes the keys of etcd's clients.
 type keys struct {
 	host sdk.Host
 	root sdk.KeyRoot
 }
 
 func (k keys) routes() []route {
-	return []route{{"GET /v1/keys", "prefix after limit", plain, k.list}}
+	return []route{
+		{"GET /v1/keys", "prefix path after limit", plain, k.list},
+		{"POST /v1/keys", "", plain, withBody(k.create)},
+		{"DELETE /v1/keys", "key mod_revision", plain, k.delete},
+	}
+}
+
+var (
+	errEscape = bad(`in a key, write a backslash as \\ and any byte as \xff`)
+	errNoKeys = &failure{http.StatusNotImplemented, "Unimplemented", "this server does not serve the keys of etcd's clients"}
+)
+
+// newKey is the body of a request that creates a key.
+type newKey struct {
+	Key string `json:"key"`
+	jsonop.Content
+}
+
+func (k keys) create(c *call, wanted *newKey) (any, error) {
+	data, err := wanted.Bytes()
+	if err != nil {
+		return nil, err
+	}
+	exists := &failure{http.StatusConflict, "NodeExists", "the key " + wanted.Key + " exists"}
+	done, err := k.write(c, wanted.Key, 0, sdk.KeyStep{Kind: sdk.KeyPut, Data: data}, exists)
+	return created{done}, err
+}
+
+func (k keys) delete(c *call) (any, error) {
+	revision, err := c.query.number("mod_revision", 0, 1, math.MaxInt64)
+	if err == nil && revision == 0 {
+		err = bad("the parameter mod_revision is missing; GET /v1/keys has it")
+	}
+	if err != nil {
+		return nil, err
+	}
+	name := c.query.Get("key")
+	changed := &failure{http.StatusPreconditionFailed, "BadVersion", "the key " + name + " has another mod_revision, or is deleted"}
+	return k.write(c, name, revision, sdk.KeyStep{Kind: sdk.KeyDelete}, changed)
+}
+
+// write applies a step to one key if that has a mod_revision, which is 0 for a missing key.
+func (k keys) write(c *call, escaped string, revision int64, step sdk.KeyStep, otherwise error) (*written, error) {
+	name, valid := unescapeBytes(escaped)
+	switch {
+	case !valid:
+		return nil, errEscape
+	case name == "":
+		return nil, bad("key is missing, such as /app/color")
+	case k.root == "":
+		return nil, errNoKeys
+	}
+	step.Span.Start = name
+	txn := &sdk.KeyTxn{If: []sdk.KeyComparison{{Span: step.Span, Field: sdk.KeyModified, Number: revision}}, Then: []sdk.KeyStep{step}}
+	m, err := c.do(sdk.Op{Kind: sdk.OpKeys, Path: string(k.root), Keys: txn})
+	if m.Code == sdk.CodeNoNode {
+		return nil, &failure{http.StatusNotFound, "NoNode", "this cluster has no keys of etcd's clients; the setting etcd.listen starts that port"}
+	} else if err == nil && !m.Result.Keys.Held {
+		return nil, otherwise
+	}
+	return &written{Path: k.root.Path(name), Zxid: m.Zxid}, err
 }
 
 // key is a key in an answer. Its name and its value are written by escapeBytes.
@@ -50,6 +112,8 @@ type keyPage struct {
 	Revision int64  `json:"revision"`
 	Next     string `json:"next,omitempty"`
 	Complete bool   `json:"complete"` // false: too many hidden keys follow
+
+	Key *string `json:"key,omitempty"` // of the parameter path; "" for the root of the keys
 }
 
 // list answers with the keys of a prefix that the caller may find and read.
@@ -61,23 +125,34 @@ func (k keys) list(c *call) (any, error) {
 	prefix, ok1 := unescapeBytes(c.query.Get("prefix"))
 	after, ok2 := unescapeBytes(c.query.Get("after"))
 	if !ok1 || !ok2 {
-		return nil, bad(`in a key, write a backslash as \\ and any byte as \xff`)
+		return nil, errEscape
 	}
 	if k.root == "" {
-		return nil, &failure{http.StatusNotImplemented, "Unimplemented", "this server does not list the keys of etcd's clients"}
+		return nil, errNoKeys
+	}
+	page, span := keyPage{Keys: []key{}, Complete: true}, sdk.KeyPrefix(prefix)
+	if path := c.query.Get("path"); c.query.Has("path") {
+		name, isKey := k.root.Key(path)
+		if isKey {
+			prefix, span = name, sdk.KeySpan{Start: name, End: name + afterSlash}
+		} else if path != k.root.Parent(afterSlash) && !sdk.Below(string(k.root), path) {
+			return page, nil
+		}
+		if sdk.Below(path, string(k.root)) {
+			page.Key = new(escapeBytes(prefix))
+		}
 	}
 	reach, err := newKeyReach(c, k.root, k.root.Parent(prefix))
 	if err != nil {
 		return nil, err
 	}
-	l := &keyLister{keyPage: keyPage{Keys: []key{}, Complete: true}, host: k.host, call: c, reach: reach, ttls: map[int64]int64{}}
+	l := &keyLister{keyPage: page, host: k.host, call: c, reach: reach, ttls: map[int64]int64{}}
 	top, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: reach.top})
 	if top.Code == sdk.CodeNoNode {
 		return l.keyPage, nil
 	} else if err != nil && (top.Code != sdk.CodeNoAuth || len(reach.starts) == 0) {
 		return nil, err
 	}
-	span := sdk.KeyPrefix(prefix)
 	span.Start = max(span.Start, after+"\x00")
 	more, err := l.fill(span, int(limit))
 	if more && len(l.Keys) > 0 {
@@ -172,7 +247,11 @@ func (l *keyLister) show(k *sdk.Key) (*key, error) {
 			l.ttls[k.Lease] = found.Attributes.TTL
 		}
 	}
-	preview := escapeBytes(string(node.Data[:min(len(node.Data), previewBytes)]))
+	end := min(len(node.Data), previewBytes)
+	for end < len(node.Data) && end > previewBytes-utf8.UTFMax+1 && !utf8.RuneStart(node.Data[end]) {
+		end--
+	}
+	preview := escapeBytes(string(node.Data[:end]))
 	return &key{escapeBytes(k.Key), path, preview, len(node.Data), k.Created, k.Modified, k.Writes, leaseID(k.Lease), l.ttls[k.Lease]}, nil
 }
 

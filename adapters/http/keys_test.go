@@ -219,3 +219,29 @@ func TestUserOfEtcdFindsTheKeysOfItsRange(t *testing.T) {
 		a.admin().says("GET", "/v1/permissions?path=/etcd/c/1", "", `"users":[{"name":"etcd/app","perms":"r"}`)
 	})
 }
+
+// TestWriteKeys: a create replaces no key, and a delete removes one key at one revision.
+func TestWriteKeys(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a, _ := serveKeys(t)
+		a.has("POST", "/v1/keys", `{"key":"/app/50%","data":"`+strings.Repeat("中", 40)+`"}`, `"path":"/etcd/app/50%25"`)
+		a.ask("POST", "/v1/keys", `{"key":"/app","data":"first"}`, nil)
+		a.ask("POST", "/v1/keys", `{"key":"/apple"}`, nil)
+		a.fails("POST", "/v1/keys", `{"key":"/app","data":"second"}`, 409, "NodeExists")
+		a.has("GET", "/v1/keys?path=/etcd/app", "", `"preview":"first","size":5,"create_revision":3`, `"complete":true,"key":"/app"`,
+			`"preview":"`+strings.Repeat("中", 33)+`","size":120,"create_revision":2,"mod_revision":2,"version":1}]`)
+		a.has("GET", "/v1/keys?path=/etcd", "", `"key":"/apple"`, `"key":""`)
+		a.has("GET", "/v1/keys?path=/", "", `"key":"/apple"`, `"complete":true}`)
+		a.has("GET", "/v1/keys?path=/other", "", `"keys":[]`, `"complete":true}`)
+		a.fails("DELETE", "/v1/keys?key=/app&mod_revision=2", "", 412, "BadVersion")
+		a.fails("DELETE", "/v1/keys?key=/app", "", 400, "BadArguments")
+		a.fails("POST", "/v1/keys", `{"key":""}`, 400, "BadArguments")
+		a.ask("DELETE", "/v1/keys?key=/app&mod_revision=3", "", nil)
+		if got := strings.Join(a.keys("", 10), " "); got != "/app/50% /apple" {
+			t.Errorf("the keys are %s", got)
+		}
+		a.as("ann", "x").ask("POST", "/v1/node", `{"path":"/etcd/ann",`+ownACL+`}`, nil)
+		a.fails("POST", "/v1/keys", `{"key":"/ann/new"}`, 403, "NoAuth")
+		a.fails("DELETE", "/v1/keys?key=/ann&mod_revision=1", "", 403, "NoAuth")
+	})
+}

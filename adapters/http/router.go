@@ -173,7 +173,7 @@ func (h *router) accept(c *call, route route) error {
 		return err
 	}
 	limit := h.maxBody
-	if route.address == "POST /v1/import" {
+	if route.address == "POST /v1/import" || route.address == "POST /v1/diff" {
 		limit = 2 * MaxFile
 	}
 	if err := c.receive(limit); err != nil {

@@ -44,6 +44,7 @@ type Exported struct {
 type WriteOptions struct {
 	Overwrite bool `json:"overwrite"` // otherwise nothing is written if one of the nodes exists
 	Delete    bool `json:"-"`         // a copy deletes the nodes that its source lacks
+	Move      bool `json:"-"`         // the transaction of a copy deletes its source
 	PlanOptions
 }
 
@@ -137,6 +138,7 @@ type copying struct {
 	From   string `json:"from"`
 	To     string `json:"to"`
 	Delete bool   `json:"delete"`
+	Move   bool   `json:"move"`
 	WriteOptions
 }
 
@@ -149,7 +151,10 @@ func (s subtrees) copyTree(c *call, wanted *copying) (any, error) {
 	if wanted.From == wanted.To {
 		return nil, bad("%s cannot be copied onto itself", wanted.From)
 	}
-	wanted.WriteOptions.Delete = wanted.Delete
+	if wanted.Move && (wanted.Overwrite || wanted.Delete) {
+		return nil, bad("a move replaces no node; leave out overwrite and delete")
+	}
+	wanted.WriteOptions.Delete, wanted.WriteOptions.Move = wanted.Delete, wanted.Move
 	return s.subtreeTask(c, wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {
 		return s.work.Copy(ctx, caller, wanted.From, wanted.To, wanted.WriteOptions)
 	})

@@ -93,6 +93,7 @@ export async function getAll(route, query = {}, signal = undefined) {
   return { entries, more: Boolean(pages.at(-1).next), pages };
 }
 
+export const compute = async (path, body) => (await send("POST", path, {}, body)).json(); // changes nothing
 export const post = (path, body, login = undefined) => write("POST", path, {}, body, undefined, login);
 export const change = (path, name, body, login = undefined) => write("PATCH", path, { name }, body, undefined, login);
 export const put = (path, body) => write("PUT", path, {}, body);

@@ -1,10 +1,13 @@
-// How the data of a node is shown: as text, as JSON with indents, or as hexadecimal numbers.
+// How the data of a node is shown: as text, as JSON with indents, as hexadecimal numbers, or as a diff.
 
-import { indent } from "./json.js";
+import * as api from "./api.js";
+import { bytes, count, element, fill, say } from "./dom.js";
+import { colorLine, indent } from "./json.js";
 
 const most = 1 << 18; // bytes that are shown at first
+const mostInRun = 500, mostInDiff = 5000; // lines that are shown of one deleted or added block, and of a diff
 
-/** Reports whether data is too large for a browser to show all of it, or to edit or compare it. */
+/** Reports whether data is too large for a browser to show all of it, or to edit it. */
 export const isHuge = (data) => data?.length > 8 << 20;
 
 /** Decodes the data of an answer into bytes; null if the node has none. */
@@ -45,3 +48,38 @@ export function show(data, form, all = false) {
   const indented = form === "json" && !cut ? indent(new TextDecoder().decode(data)) : null;
   return { text: indented ?? new TextDecoder().decode(shown), cut, json: indented !== null };
 }
+
+/** Shows a diff of the server. Of a long block it shows the beginning. @param {string} diff in the unified format */
+export function unified(diff, json = false) {
+  const runs = [];
+  for (const line of diff.replace(/^(diff .*\n)?--- .*\n\+\+\+ .*\n/, "").replace(/\n$/, "").split("\n")) {
+    if (runs.at(-1)?.[0][0] === line[0]) runs.at(-1).push(line);
+    else runs.push([line]);
+  }
+  const rows = runs.flatMap((run) => (run.length > mostInRun ? [...run.slice(0, mostInRun), `⋯ ${count(run.length - mostInRun, "more line")}`] : run));
+  if (rows.length > mostInDiff) rows.splice(mostInDiff, Infinity, "⋯ The rest is not shown.");
+  return element("pre", { class: "diff", tabindex: "0" }, rows.map((line) => {
+    const kind = { "+": "added", "-": "deleted", " ": "equal" }[line[0]];
+    return element("span", { class: kind ?? "place" }, json && kind ? [line[0], colorLine(line.slice(1))] : line, "\n");
+  }));
+}
+
+/**
+ * Shows how data changes, as soon as the server has compared it. JSON is indented first, so that a changed value is a changed line.
+ * @param {string | Uint8Array} before @param {string | Uint8Array} after
+ */
+export function difference(before, after) {
+  const [a, b] = [before, after].map((one) => (typeof one === "string" ? new TextEncoder().encode(one) : one));
+  if (isSame(a, b)) return say("quiet", "The data is the same.");
+  const sizes = `${bytes(b.length)} replace ${bytes(a.length)}.`, texts = [a, b].map(textOf);
+  if (texts.includes(null)) return say("quiet", `The data is not text: ${sizes}`);
+  const indented = texts.map(indent), json = !indented.includes(null) && indented[0] !== indented[1];
+  const end = json || !texts.some((text) => text.endsWith("\n")) ? "\n" : ""; // a missing end of line matters only if it differs
+  const [first, second] = (json ? indented : texts).map((text) => text && text + end), place = element("div", {}, say("quiet", "Comparing …"));
+  api.compute("diff", { before: first, after: second }).then(({ diff }) => fill(place, unified(diff, json)),
+    (error) => fill(place, say("warning", `${sizes} There is no diff: ${error.message.split(";")[0]}.`)));
+  return place;
+}
+
+/** @param {Uint8Array} a @param {Uint8Array} b */
+export const isSame = (a, b) => a.length === b.length && a.every((byte, i) => byte === b[i]);

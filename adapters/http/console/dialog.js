@@ -1,21 +1,23 @@
 // A dialog with a form. It stays open, with all that was typed, until its action has succeeded.
 
 import { button, element, fill } from "./dom.js";
-import { mayDrop, protect } from "./drafts.js";
-import { fail } from "./notice.js";
+import { locked, mayDrop, outcome, protect } from "./drafts.js";
+import { fail, inform } from "./notice.js";
 
 export class Dialog {
-  /** With protects false, Cancel drops the typed text without a question. */
+  /** With protects false, the dialog saves nothing, and Cancel drops the typed text without a question. */
   constructor(title, action, content, { danger = false, wide = false, protects = true } = {}) {
     this.primary = element("button", { class: danger ? "primary danger" : "primary" }, action);
     this.result = element("div", { class: "result", "aria-live": "polite" });
     this.error = element("p", { class: "error", role: "alert" });
-    this.form = element("form", {}, element("h2", {}, title), content, this.result, this.error,
-      element("div", { class: "buttons" }, button("Cancel", () => this.cancel()), this.primary));
+    this.fields = element("fieldset", {}, content, this.result);
+    this.progress = element("span", { class: "quiet", role: "status" });
+    this.form = element("form", {}, element("h2", {}, title), this.fields, this.error,
+      element("div", { class: "buttons" }, this.progress, button("Cancel", () => this.cancel()), this.primary));
     this.element = element("dialog", { class: wide && "wide" }, this.form);
     const initial = this.typed();
     this.isTyped = () => protects && this.typed() !== initial;
-    this.busy = false;
+    Object.assign(this, { title, protects, busy: false, saving: false });
   }
 
   typed() {
@@ -35,11 +37,11 @@ export class Dialog {
 
   /**
    * Opens the dialog. Its main button calls submit, which keeps the dialog open by throwing an error or by returning false.
-   * The promise says whether submit has succeeded.
+   * submit counts as a save, unless the button says Preview or Download. The promise says whether submit has succeeded.
    */
-  run(submit = () => true) {
+  run(submit = undefined) {
     fail(null); // the message of the last action would soon be outdated
-    const release = protect(this.isTyped);
+    const release = protect(() => this.saving || this.isTyped());
     return new Promise((resolve) => {
       this.end = (done) => {
         release();
@@ -48,11 +50,19 @@ export class Dialog {
       };
       this.form.addEventListener("submit", (event) => {
         event.preventDefault();
-        this.attempt(async () => { if (await submit(this) !== false) this.close(true); });
+        const saves = Boolean(submit) && this.protects && !["Preview", "Download"].includes(this.primary.textContent);
+        this.attempt(async () => {
+          if (await submit?.(this) === false) return;
+          if (saves && document.getElementById("notice").hidden) inform(`${this.title.replace(/\?$/, "")}: ${this.done()}.`);
+          this.close(true);
+        }, saves);
       });
+      // Neither a double click nor a held Enter confirms what the first press has shown.
+      this.primary.addEventListener("click", (event) => event.detail > 1 && event.preventDefault());
       this.form.addEventListener("input", () => fill(this.error));
       // A browser lets a page refuse only every second cancel, but every key.
       this.element.addEventListener("keydown", (event) => {
+        if (event.key === "Enter" && event.repeat && !event.target.matches("textarea")) event.preventDefault();
         if (event.key !== "Escape") return;
         event.preventDefault();
         this.cancel();
@@ -68,25 +78,53 @@ export class Dialog {
     });
   }
 
-  /** Runs one action at a time, and shows its error. */
-  async attempt(action) {
+  /**
+   * Opens the dialog for a write that must meet what the user has seen. look() reads the state and shows it, and write(seen)
+   * gets its result. If the state has changed by then, the dialog looks again.
+   * @template T @param {() => Promise<T>} look @param {(seen: T) => Promise<any>} write
+   */
+  review(look, write) {
+    let seen = null;
+    const again = async () => {
+      seen = null;
+      this.show("Preview");
+      seen = await look();
+      return false;
+    };
+    const done = this.run(() => (!seen ? again() : write(seen).catch(async (error) => {
+      if (!["BadVersion", "NoNode"].includes(error.name)) throw error;
+      await again();
+      throw new Error("another client has made a change since the preview. This is the new preview.");
+    })));
+    this.form.addEventListener("change", () => this.attempt(again));
+    if (this.form.checkValidity()) this.attempt(again);
+    return done;
+  }
+
+  done() {
+    return this.primary.textContent === "Save" ? "saved" : "done";
+  }
+
+  /** Runs one action at a time with locked fields, and shows its error. */
+  async attempt(action, saves = false) {
     if (this.busy) return;
-    this.busy = true;
-    this.primary.setAttribute("aria-disabled", "true");
+    Object.assign(this, { busy: true, saving: saves });
     fill(this.error);
+    fill(this.progress, saves ? "Saving …" : "Waiting for the server …");
     try {
-      await action();
+      await locked(this.fields, this.primary, action);
     } catch (error) {
-      if (this.element.open) fill(this.error, error.message);
-      else fail(error); // Cancel does not stop a request that is under way
+      const message = saves ? outcome(error, this.done()) : error.message.replace("; the change may have been made", "");
+      if (this.element.open) fill(this.error, message);
+      else if (saves) fail(new Error(`${this.title} – ${message}`));
     } finally {
-      this.busy = false;
-      this.primary.removeAttribute("aria-disabled");
+      Object.assign(this, { busy: false, saving: false });
+      fill(this.progress);
     }
   }
 
   cancel() {
-    if (mayDrop(this.isTyped())) this.close(false);
+    if (mayDrop(this.isTyped(), this.saving)) this.close(false);
   }
 
   close(done) {

@@ -1,4 +1,4 @@
-// Typed text that is not saved yet. The page asks before it drops any.
+// Typed text that is not saved yet, and saves that still run. The page asks before it drops either.
 
 const drafts = new Set();
 
@@ -8,9 +8,45 @@ export function protect(isTyped) {
   return () => drafts.delete(isTyped);
 }
 
-/** Reports whether text may be dropped: there is none, or the user agrees. */
-export function mayDrop(typed) {
+/** Reports whether a form may close: it has no typed text and no running save, or the user agrees. */
+export function mayDrop(typed, saving = false) {
+  if (saving) return confirm("The request is sent, and closing does not take it back. Close anyway? The page will report the outcome.");
   return !typed || confirm("Discard what you have typed?");
+}
+
+/**
+ * Locks the fields of a form while work runs. The focus waits on the form's main button.
+ * @param {HTMLFieldSetElement} fields @param {HTMLButtonElement} main @param {() => Promise<any>} work
+ */
+export async function locked(fields, main, work) {
+  const focused = fields.contains(document.activeElement) && document.activeElement;
+  if (focused) main.focus({ preventScroll: true });
+  fields.disabled = main.ariaDisabled = true;
+  try {
+    return await work();
+  } finally {
+    fields.disabled = false;
+    main.ariaDisabled = null;
+    if (focused && document.activeElement === main) focused.focus({ preventScroll: true });
+  }
+}
+
+/**
+ * Waits for a write. If it ends without an answer or with a conflict, isMade() looks at the server: a browser repeats a
+ * request whose connection breaks, so the conflict can be with the write itself.
+ * @param {Promise<any>} write @param {() => Promise<boolean>} isMade
+ */
+export function verified(write, isMade) {
+  return write.catch(async (error) => {
+    const doubtful = error.unknown || ["BadVersion", "NodeExists", "NoNode"].includes(error.name);
+    if (!doubtful || !await isMade().catch(() => false)) throw error;
+  });
+}
+
+/** Says how a failed write has ended. @param {Error & {unknown?: boolean}} error @param {string} done such as "saved" */
+export function outcome(error, done) {
+  const partly = /\d+ of \d+ changes are made|the nodes are written/.test(error.message);
+  return `${error.unknown ? `Unknown whether ${done}` : partly ? `Partly ${done}` : `Not ${done}`}: ${error.message}`;
 }
 
 addEventListener("beforeunload", (event) => {

@@ -3,8 +3,7 @@
 import { createAgain } from "./acl.js";
 import * as api from "./api.js";
 import { Code } from "./code.js";
-import { bytesOf, textOf } from "./data.js";
-import { difference } from "./diff.js";
+import { bytesOf, difference, textOf } from "./data.js";
 import { button, checkbox, element, fill } from "./dom.js";
 import { mayDrop, protect } from "./drafts.js";
 import { indent, isDocument, oneLineLike, syntaxError } from "./json.js";

@@ -1,8 +1,7 @@
 // The history of a node, with differences and the way back.
 
 import * as api from "./api.js";
-import { bytesOf, isHuge, textOf } from "./data.js";
-import { difference } from "./diff.js";
+import { bytesOf, difference } from "./data.js";
 import { ago, button, bytes, element, fill, table, userNames } from "./dom.js";
 
 /** Returns the version before another. A version has 32 bits, and is never -1. */
@@ -22,11 +21,7 @@ export async function history(path, present, restore) {
     try {
       const [from, to] = pair.map((one) => one.name);
       const both = await Promise.all(pair.map(async ({ version, number }) => bytesOf(await api.get("version", { path, version, number })) ?? new Uint8Array()));
-      const texts = both.map(textOf), equal = both[0].length === both[1].length && both[0].every((byte, i) => byte === both[1][i]);
-      if (equal) fill(shown, element("p", {}, `Versions ${from} and ${to} have the same data.`));
-      else if (both.some(isHuge)) fill(shown, element("p", {}, `Versions ${from} and ${to} differ, and are too large to show how.`));
-      else if (texts.includes(null)) fill(shown, element("p", {}, `Versions ${from} and ${to} differ, and are not both text.`));
-      else fill(shown, element("p", {}, `From version ${from} to ${to}:`), difference(...texts));
+      fill(shown, element("p", {}, `From version ${from} to ${to}:`), difference(...both));
       shown.scrollIntoView({ block: "nearest" });
     } catch (error) {
       fill(shown, element("p", { class: "error" }, error.message));

@@ -1,8 +1,8 @@
 // The dialogs for a whole subtree: delete, copy, export and import. Each shows what it would do before it does it.
 
 import * as api from "./api.js";
+import { difference } from "./data.js";
 import { Dialog } from "./dialog.js";
-import { difference } from "./diff.js";
 import { badge, bytes, checkbox, count, element, field, say } from "./dom.js";
 import { lines } from "./json.js";
 import { inform } from "./notice.js";

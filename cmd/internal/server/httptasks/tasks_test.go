@@ -194,6 +194,37 @@ func TestOverwrite(t *testing.T) {
 	})
 }
 
+// TestMove: a move carries out only the plan of its preview, and replaces no node.
+func TestMove(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c, ctx := start(t), t.Context()
+		c.load("- {path: /from, data: a}\n- {path: /from/child, data: b}\n- {path: /taken}")
+		move := func(to string, options http.PlanOptions) (*http.Plan, error) {
+			return Subtrees{}.Copy(ctx, c, "/from", to, http.WriteOptions{Move: true, PlanOptions: options})
+		}
+		if _, err := move("/taken", http.PlanOptions{}); err == nil || !strings.Contains(err.Error(), "replaces no node") {
+			t.Errorf("onto a node: %v", err)
+		}
+		for _, rival := range []bool{true, false} {
+			plan, err := move("/to", dryRun.PlanOptions)
+			if err != nil || plan.Steps[0].Do != "delete" {
+				t.Fatal(plan, err)
+			}
+			if rival {
+				c.load("- {path: /from/late}")
+			}
+			_, err = move("/to", http.PlanOptions{Fingerprint: &plan.Fingerprint})
+			_, _, gone := c.Get(ctx, "/from")
+			if errors.Is(err, sdk.CodeBadVersion) != rival || errors.Is(gone, sdk.CodeNoNode) == rival {
+				t.Errorf("with a rival %v: %v, and the source: %v", rival, err, gone)
+			}
+		}
+		if got := c.export("/to"); !strings.Contains(got, "/to/late") {
+			t.Error(got)
+		}
+	})
+}
+
 // TestKeepsPrivate: new parents are as private as the node above them, and a plan warns of a node that is more open.
 func TestKeepsPrivate(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
