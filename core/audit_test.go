@@ -194,8 +194,8 @@ func TestLostRaiseIsAuditedAsAFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		audit := new(auditLog)
 		n := wired(t, Config{Audit: audit.add}, new(forgetfulLog))
-		_, _ = n.control.Handle(t.Context(), sdk.Operator{Identities: []sdk.Identity{boss, sdk.Super}}, control.RaiseLevel{Level: 2})
-		audit.expect(t, fmt.Sprintf("boss: raiseLevel 2: failed %d", sdk.CodeSystemError))
+		_, _ = n.control.Handle(t.Context(), sdk.Operator{Identities: []sdk.Identity{boss, sdk.Super}}, control.RaiseLevel{Level: FeatureLevel})
+		audit.expect(t, fmt.Sprintf("boss: raiseLevel %d: failed %d", FeatureLevel, sdk.CodeSystemError))
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
@@ -212,6 +213,7 @@ func newSweeper(t testing.TB, due int) (*Node, *book) {
 	t.Helper()
 	b := new(book)
 	n := wired(t, Config{}, b)
+	n.sessions.state.Level = feature.First // its entries have no clock records, so their own times count
 	n.leadership.ownTerm.Store(7)
 	for i := range due {
 		op := sdk.Op{Kind: sdk.OpCreateTTL, Path: fmt.Sprintf("/n%05d", i), Mode: sdk.ModeTTL, TTL: 1, ACL: sdk.OpenACL()}

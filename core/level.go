@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/poll"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica/peer"
@@ -25,9 +26,6 @@ import (
 // level to that floor by itself.
 const FeatureLevel = feature.Newest
 
-// FloorLevel is the lowest feature level at which a member serves. Node.Level can be lower only while the member starts.
-const FloorLevel = feature.Floor
-
 // NATSGenerationsLevel is the feature level from which on every member can follow when a majority replaces the NATS cluster.
 const NATSGenerationsLevel = int(feature.NATSGenerations)
 
@@ -41,6 +39,7 @@ type levelRaiser struct {
 	elected    signal          // this node has a new leader, which may be itself
 	timedOut   atomic.Bool     // a client has waited in vain for the founding level
 	waits      atomic.Bool     // this node has a leader, and serves when it has the floor; changes under the lock of the state
+	stored     atomic.Bool     // the data folder had reached the floor when the member started
 	logger     *slog.Logger
 }
 
@@ -122,18 +121,33 @@ var errBelowFloor = fmt.Errorf("it waits until the cluster has feature level %d"
 // checkStart returns an error if the member would have to raise the level beside a member that is too old for that. Once
 // the log has the raise, an old member must not keep the others from starting: the peer port refuses that member.
 func (r *levelRaiser) checkStart(ctx context.Context) error {
-	if r.store.Level() >= feature.Floor || r.log.FoundingLevel() >= feature.Floor {
+	if r.folderHasFloor() {
+		r.stored.Store(true)
 		return nil
-	}
-	for stored := range r.log.StoredEntries() {
-		if raisedLevel(stored) >= feature.Floor {
-			return nil
-		}
 	}
 	if err := r.log.CheckFloor(ctx); errors.Is(err, peer.ErrOldRelease) && r.store.Level() < feature.Floor {
 		return err
 	}
 	return nil
+}
+
+// folderHasFloor reports whether the state, the founding level or the log on disk has reached the floor.
+func (r *levelRaiser) folderHasFloor() bool {
+	if r.store.Level() >= feature.Floor || r.log.FoundingLevel() >= feature.Floor {
+		return true
+	}
+	for stored := range r.log.StoredEntries() {
+		if raisedLevel(stored) >= feature.Floor {
+			return true
+		}
+	}
+	return false
+}
+
+// mayShowState reports whether the feature level permits a read-only session. A member that restarts without a snapshot has
+// an empty state until a leader commits its log, so the level of that log counts.
+func (r *levelRaiser) mayShowState() bool {
+	return store.Get(r.store, func(s *fsm.State) bool { return s.Level >= feature.Floor || s.Zxid == 0 && r.stored.Load() })
 }
 
 // firstLevelTimeout limits the wait until a new cluster has the feature level of its founders.

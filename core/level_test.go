@@ -110,24 +110,6 @@ func TestNewerRecordsAreRefused(t *testing.T) {
 	})
 }
 
-// An operation of level 3 does not reach the log of a cluster whose members may be of an earlier release.
-func TestNewOperationNeedsItsLevel(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1"})
-		awaitLevel(t, n)
-		c := openClient(t, n, sdk.Login{})
-		for level, want := range map[feature.Level]sdk.Code{2: sdk.CodeUnimplemented, 3: sdk.OK} {
-			n.sessions.lock.Lock()
-			n.sessions.state.Level = level
-			n.sessions.lock.Unlock()
-			m := c.ask(sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRaiseSequence, Path: "/", Sequence: 7}}})
-			if got := m.Result.Multi[0].Code; got != want {
-				t.Errorf("at level %d: %v, want %v", level, got, want)
-			}
-		}
-	})
-}
-
 // One member of a new cluster stalls before the first election. The others reach the newest level without it, and it gets
 // that level when it continues.
 func TestNewClusterGetsItsLevelWhileAMemberStalls(t *testing.T) {
@@ -390,6 +372,34 @@ func TestMemberDoesNotStartBesideAnOldMember(t *testing.T) {
 			t.Errorf("the cluster has level %d", c.old[0].state.Level())
 		}
 	})
+}
+
+// A member restarts alone. Its log has reached the floor, so it serves read-only sessions, with or without a snapshot.
+func TestRestartedMemberServesReadOnlySessionsAlone(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		listeners, list := members(t, "n1", "n2")
+		var nodes []*Node
+		for i, m := range list {
+			nodes = append(nodes, openQuiet(t, Config{ID: m.ID, Dir: t.TempDir(), Members: list, PeerListener: listeners[i]}))
+		}
+		awaitNewCluster(t, nodes)
+		openClient(t, nodes[0], sdk.Login{}).must(create("/a", ""))
+		if err := errors.Join(nodes[1].Close(), nodes[0].Close()); err != nil {
+			t.Fatal(err)
+		}
+		n := openQuiet(t, Config{ID: "n1", Dir: nodes[0].cfg.Dir, Members: list, PeerListener: listenAt(t, list[0].Addr), ReadOnly: true})
+		time.Sleep(2 * readOnlyWait)
+		openClient(t, n, sdk.Login{ReadOnly: true}).must(get("/"))
+	})
+}
+
+// The gate does not check the level of an operation. An operation above the floor needs that check.
+func TestEveryOperationWorksAtTheFloor(t *testing.T) {
+	for kind := range sdk.OpKind(1 << 16) {
+		if info := kind.Info(); info.Level > feature.Floor {
+			t.Errorf("%s needs level %d", info.Name, info.Level)
+		}
+	}
 }
 
 // The old member starts after the upgraded member. That member then raises nothing and answers nobody, until the old

@@ -716,6 +716,8 @@ func TestRemovedNodeEndsItsSessionsAfterLeaveTime(t *testing.T) {
 // dyingLeader is a log whose leader dies while it removes a member.
 type dyingLeader struct{ hustings }
 
+func (*dyingLeader) Propose([]byte) error { return nil }
+
 func (*dyingLeader) Remove(context.Context, string, uint64) (uint64, error) {
 	return 0, replica.ErrNoLeader
 }

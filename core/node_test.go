@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica"
@@ -252,6 +253,7 @@ func wired(t testing.TB, cfg Config, l log) *Node {
 	}
 	n := wire(t.Context(), cfg)
 	n.log.log = l
+	n.store.Update(func(m *fsm.Machine) { m.Level = feature.Floor })
 	t.Cleanup(n.door.Close)
 	return n
 }

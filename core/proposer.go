@@ -151,7 +151,7 @@ func (n *Node) Sync(ctx context.Context) error {
 	return err
 }
 
-// newMark returns a record that differs from all others, and that every release ignores: the sync of no session.
+// newMark returns a record that differs from all others, and that Apply ignores: the sync of no session.
 func newMark() []byte {
 	op := sdk.Op{Kind: sdk.OpSync, Path: fmt.Sprintf("/%x", rand.Uint64())}
 	return txn.Append(nil, &txn.Txn{Kind: txn.Write, Op: op})

@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/grove-coordination/grove/core/internal/control"
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
@@ -57,7 +56,7 @@ type opener struct {
 func (n *Node) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
 	// The client may accept the last data of a member that has no leader, but not the gaps of a member that is catching up.
 	if err := n.refusal(needData); err != nil {
-		if !login.ReadOnly || !n.cfg.ReadOnly || n.isRetired() || n.hearsOtherLeader() || n.store.Level() < feature.Floor {
+		if !login.ReadOnly || !n.cfg.ReadOnly || n.isRetired() || n.hearsOtherLeader() || !n.levels.mayShowState() {
 			return nil, err
 		}
 	}

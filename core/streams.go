@@ -97,7 +97,7 @@ const limitPerStream = 8 << 20
 // limitPerBusyStream is that part for a stream that gets megabytes. One write can keep all streams of a user busy.
 const limitPerBusyStream = 128 << 20
 
-// streamsOfUser returns how many streams one user may have. Without Config.AccountStreams it is the number of 0.5.0.
+// streamsOfUser returns how many streams one user may have. Without Config.AccountStreams it is access.MaxAccountStreams.
 func streamsOfUser(cfg *Config, s *fsm.State, limit int64) int {
 	if limit <= 0 || !givesStreamsToAll(cfg, s) {
 		return access.MaxAccountStreams

@@ -222,7 +222,6 @@ const (
 	MemberBehind    = control.MemberBehind
 	MemberAway      = control.MemberAway
 	MemberDown      = control.MemberDown
-	MemberOlder     = control.MemberOlder
 )
 
 // ruleReadiness finds out which members have compiled some rules.
@@ -281,8 +280,6 @@ func (r ruleReadiness) ask(ctx context.Context, id string, request ReadinessRequ
 	}
 	switch {
 	case err == nil:
-	case errors.Is(err, question.ErrUnknown):
-		member.State = MemberOlder
 	case ctx.Err() != nil, errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
 		member.State = MemberAway
 	default:

@@ -90,7 +90,7 @@ func TestPages(t *testing.T) {
 		url, _ := serve(t, admin.Config{
 			Metrics:    metrics,
 			Frontends:  func() any { return []string{"zookeeper"} },
-			Validators: func() any { return []map[string]any{{"name": "v", "calls": 3}} },
+			Validators: func([]sdk.Identity) any { return []map[string]any{{"name": "v", "calls": 3}} },
 			Denials:    func() []sdk.Denial { return []sdk.Denial{{Validator: "v", Path: "/a", Reason: "no"}} },
 		}, host{status: serving})
 		for path, want := range map[string][]string{
@@ -153,7 +153,7 @@ func TestReadinessIsNotHealth(t *testing.T) {
 
 func TestWhatIsNoJSONIsAnError(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		url, _ := serve(t, admin.Config{Validators: func() any { return func() {} }}, host{status: serving})
+		url, _ := serve(t, admin.Config{Validators: func([]sdk.Identity) any { return func() {} }}, host{status: serving})
 		if code, _ := get(t, url+"/validators"); code != http.StatusInternalServerError {
 			t.Errorf("status %d", code)
 		}
@@ -173,7 +173,7 @@ func TestHeadersAreLimited(t *testing.T) {
 func TestAnswersUnderWayAreFinished(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		asked, answer := make(chan struct{}), make(chan struct{})
-		url, end := serve(t, admin.Config{Validators: func() any {
+		url, end := serve(t, admin.Config{Validators: func([]sdk.Identity) any {
 			close(asked)
 			<-answer
 			return "done"

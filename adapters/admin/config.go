@@ -35,10 +35,9 @@ type Config struct {
 
 	Instance string // of the process, for /status
 
-	Metrics    prometheus.Gatherer // /metrics
-	Frontends  func() any          // a list, shown as JSON in /status
-	Validators func() any          // a list, shown as JSON in /validators
-	Denials    func() []sdk.Denial // /validators/denials, the newest last
+	Metrics   prometheus.Gatherer // /metrics
+	Frontends func() any          // a list, shown as JSON in /status
+	Denials   func() []sdk.Denial // /validators/denials, the newest last
 
 	// Uses answers /uses for a client with these identities; nil: there is no such page.
 	Uses func(ctx context.Context, who []sdk.Identity) ([]usage.Use, error)
@@ -77,8 +76,8 @@ type Config struct {
 	// AccountDenials is ClusterDenials for the identities that Account has returned. Account and Teams need it.
 	AccountDenials func(ctx context.Context, who []sdk.Identity) sdk.ClusterDenials
 
-	// ValidatorsFor is Validators for the identities of a login; nil: the page is the same for all.
-	ValidatorsFor func(who []sdk.Identity) any
+	// Validators returns the rules that a login with these identities may see, shown as JSON in /validators.
+	Validators func(who []sdk.Identity) any
 	// Replays reports whether an account may see in /feed what it may read; nil: none may.
 	Replays func(ctx context.Context, who []sdk.Identity) bool
 
@@ -108,7 +107,7 @@ func (c Config) withDefaults() Config {
 		c.CheckFrontends = func(bool) error { return nil }
 	}
 	if c.Validators == nil {
-		c.Validators = nothing
+		c.Validators = func([]sdk.Identity) any { return nothing() }
 	}
 	if c.Super == nil {
 		c.Super = func(string, string) bool { return false }

@@ -28,5 +28,5 @@
 // the goroutines of net/http there is one, which stops the server when the context of Serve ends. Requests in progress then
 // have two seconds to finish.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 package admin

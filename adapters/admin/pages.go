@@ -54,7 +54,7 @@ type overview struct {
 	Leader    string   `json:"leader"` // "" for none known
 	Term      uint64   `json:"term"`
 	Zxid      int64    `json:"zxid"`
-	Floor     int64    `json:"floor"` // of the changes in memory: `validator replay` of every release starts there
+	Floor     int64    `json:"floor"` // of the changes in memory: `validator replay` starts there
 	DiskFloor int64    `json:"disk_floor"`
 	Last      int64    `json:"last"`
 	Nodes     int64    `json:"nodes"`

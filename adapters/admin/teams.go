@@ -7,8 +7,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Teams keeps the names of one team from the others. Many goroutines may call its functions at once. It needs all of them,
-// but only one of Vitals and VitalsFor.
+// Teams keeps the names of one team from the others. Many goroutines may call its functions at once. It needs all of them.
 type Teams struct {
 	// SeesNames reports whether a client with some identities, which may be none, learns the names of all teams.
 	SeesNames func(who []sdk.Identity) bool
@@ -18,9 +17,9 @@ type Teams struct {
 	FileUser func(user, password string) []sdk.Identity
 
 	// Frontends and Vitals take the results of those functions of Config. They return them for a client that does not see names.
-	Frontends, Vitals func(all any) any
-	// VitalsFor takes the place of Vitals, and can keep the names that belong to the client.
-	VitalsFor func(ctx context.Context, all any, who []sdk.Identity) any
+	// Vitals can keep the names that belong to the client.
+	Frontends func(all any) any
+	Vitals    func(ctx context.Context, all any, who []sdk.Identity) any
 }
 
 func hasCertificate(r *http.Request) bool { return r.TLS != nil && len(r.TLS.VerifiedChains) > 0 }
@@ -49,12 +48,8 @@ func (s *Server) seesNames(r *http.Request) bool {
 // vitals shows what the members say about their health.
 func (s *Server) vitals(w http.ResponseWriter, r *http.Request) {
 	vitals := s.cfg.Vitals(r.Context())
-	switch {
-	case s.seesNames(r):
-	case s.cfg.Teams.VitalsFor != nil:
-		vitals = s.cfg.Teams.VitalsFor(r.Context(), vitals, s.proved(r))
-	default:
-		vitals = s.cfg.Teams.Vitals(vitals)
+	if !s.seesNames(r) {
+		vitals = s.cfg.Teams.Vitals(r.Context(), vitals, s.proved(r))
 	}
 	s.show(w, vitals)
 }

@@ -12,12 +12,10 @@ func (s *Server) validators(w http.ResponseWriter, r *http.Request) {
 	switch _, super := s.superuser(r); {
 	case login.err != nil:
 		askForLogin(w, r, login.err.Error())
-	case s.cfg.ValidatorsFor == nil:
-		s.show(w, s.cfg.Validators())
 	case super:
-		s.show(w, s.cfg.ValidatorsFor([]sdk.Identity{sdk.Super}))
+		s.show(w, s.cfg.Validators([]sdk.Identity{sdk.Super}))
 	default:
-		s.show(w, s.cfg.ValidatorsFor(s.proved(r)))
+		s.show(w, s.cfg.Validators(s.proved(r)))
 	}
 }
 

@@ -32,8 +32,8 @@ func TestRulesAndChangesDependOnTheAccount(t *testing.T) {
 				}
 				return []sdk.Identity{{Scheme: sdk.SchemeSASL, ID: c.User}}, nil
 			},
-			ValidatorsFor: func(who []sdk.Identity) any { return who },
-			Replays:       func(_ context.Context, who []sdk.Identity) bool { return who[0].ID == "owner" },
+			Validators: func(who []sdk.Identity) any { return who },
+			Replays:    func(_ context.Context, who []sdk.Identity) bool { return who[0].ID == "owner" },
 		}, filtered{&record{list: []sdk.Transaction{{Zxid: 1, Changes: []sdk.Change{{Kind: sdk.Created, Path: "/all"}}}}}})
 		for _, test := range []struct{ page, user, password, want string }{
 			{"/validators", "owner", "secret", `"owner"`},
@@ -55,9 +55,9 @@ func TestForeignBearerTokenCountsOnlyWithAProvider(t *testing.T) {
 	for _, provider := range []bool{false, true} {
 		simtest.Run(t, func(t *testing.T) {
 			url, _ := serve(t, admin.Config{
-				Account:       func(context.Context, sdk.Credentials) ([]sdk.Identity, error) { return nil, sdk.ErrWrongLogin },
-				HasProviders:  func() bool { return provider },
-				ValidatorsFor: func([]sdk.Identity) any { return "the rules" },
+				Account:      func(context.Context, sdk.Credentials) ([]sdk.Identity, error) { return nil, sdk.ErrWrongLogin },
+				HasProviders: func() bool { return provider },
+				Validators:   func([]sdk.Identity) any { return "the rules" },
 			}, host{status: serving})
 			_, body := ask(t, http.MethodGet, url+"/validators", http.Header{"Authorization": {"Bearer of.a.proxy"}})
 			if strings.Contains(body, "is wrong") != provider {

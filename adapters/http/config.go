@@ -62,15 +62,12 @@ type Config struct {
 	MaxData       int  // largest sdk.Op.Size of a write, if the host allows more; wire.DefaultFrameLimit
 	ShowAddresses bool // show the addresses of clients to every caller; otherwise only with the right sessions
 
-	// Validators returns a list of rules, shown as JSON. Only super may see writes and data in it.
-	Validators func(super bool) any
-	// ValidatorsFor is used instead of Validators: it lists the rules that a caller with these identities may see. Only a
+	// Validators lists the rules that a caller with these identities may see. Only a
 	// trusted one, who has the right rules, may see writes and data. The identities of a superuser include sdk.Super.
-	ValidatorsFor func(who []sdk.Identity, trusted bool) any
-	// ValidatorsAt is ValidatorsFor with only the rules that cover a node. If it is nil, no caller can ask for those.
+	Validators func(who []sdk.Identity, trusted bool) any
+	// ValidatorsAt is Validators with only the rules that cover a node. If it is nil, no caller can ask for those.
 	ValidatorsAt func(who []sdk.Identity, trusted bool, path string) any
-	Denials      func() []sdk.Denial // refused writes, the newest last
-	// ClusterDenials is used instead of Denials: it lists those of all members, with the reasons that a caller may see. The
+	// ClusterDenials lists the refused writes of all members, with the reasons that a caller may see. The
 	// caller has these identities, and that of the scheme digest for the user and the password, which may be empty.
 	ClusterDenials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
 	// DenialCounts returns the counts of audit mode, for a caller as in ClusterDenials; nil: the server has none.
@@ -91,8 +88,6 @@ type Config struct {
 	Providers func() []Provider // that the console offers for logins; nil: none
 
 	Doctor Doctor // nil: /v1/doctor is not implemented, and /v1/members has no versions and disks
-	// OwnFindings replaces Doctor.Findings for the audience Reader, so that it can name what belongs to the caller.
-	OwnFindings func(ctx context.Context, who []sdk.Identity) []Finding
 
 	Logger *slog.Logger // slog.Default
 }
@@ -107,10 +102,7 @@ func (c Config) withDefaults() Config {
 		c.Login = func(string, string) []sdk.Identity { return nil }
 	}
 	if c.Validators == nil {
-		c.Validators = func(bool) any { return []any{} }
-	}
-	if all := c.Validators; c.ValidatorsFor == nil {
-		c.ValidatorsFor = func(who []sdk.Identity, _ bool) any { return all(sdk.IsSuper(who)) }
+		c.Validators = func([]sdk.Identity, bool) any { return []any{} }
 	}
 	if c.Counters == nil {
 		c.Counters = func() Counters { return Counters{} }
@@ -118,12 +110,9 @@ func (c Config) withDefaults() Config {
 	if c.Frontends == nil {
 		c.Frontends = func(bool) any { return []any{} }
 	}
-	if c.Denials == nil {
-		c.Denials = func() []sdk.Denial { return nil }
-	}
-	if own := c.Denials; c.ClusterDenials == nil {
+	if c.ClusterDenials == nil {
 		c.ClusterDenials = func(context.Context, []sdk.Identity, string, string) sdk.ClusterDenials {
-			return sdk.ClusterDenials{Denials: own()}
+			return sdk.ClusterDenials{}
 		}
 	}
 	return c

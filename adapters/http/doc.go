@@ -6,7 +6,7 @@
 // A caller can do what a ZooKeeper client with the same identities can. It proves them by basic authentication (the schemes
 // digest and sasl) or by a client certificate (x509). Config.Require holds as at the port for ZooKeeper clients.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 //
 // # Requests
 //

@@ -11,8 +11,9 @@ import (
 // Doctor examines the cluster. Many goroutines call it at once, and every open console does so every few seconds, so it
 // should share one examination among them.
 type Doctor interface {
-	// Findings returns the results of the checks of "grove doctor" that an audience may see.
-	Findings(ctx context.Context, audience Audience) []Finding
+	// Findings returns the results of the checks of "grove doctor" that an audience may see. For a Reader they can
+	// name what belongs to the identities who.
+	Findings(ctx context.Context, audience Audience, who []sdk.Identity) []Finding
 	// Vitals returns the version and the disk space of the members that have answered, by their IDs.
 	Vitals(ctx context.Context) map[string]Vitals
 }
@@ -50,16 +51,11 @@ func (h members) getDoctor(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return map[string]any{"findings": append([]Finding{}, h.findingsFor(c, audience)...)}, nil
-}
-
-// findingsFor returns the findings that the caller may see.
-func (h members) findingsFor(c *call, audience Audience) []Finding {
-	if audience != Reader || h.findings == nil {
-		return h.doctor.Findings(c.ctx, audience)
+	var who []sdk.Identity
+	if audience == Reader {
+		who, _ = c.identities() // after an error the doctor hides all names
 	}
-	who, _ := c.identities() // after an error the doctor hides all names
-	return h.findings(c.ctx, who)
+	return map[string]any{"findings": append([]Finding{}, h.doctor.Findings(c.ctx, audience, who)...)}, nil
 }
 
 // audience returns how much the caller may learn, or an error if it may not read the members. A server that opens no session

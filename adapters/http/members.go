@@ -1,8 +1,6 @@
 package http
 
 import (
-	"context"
-
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -13,7 +11,6 @@ const membersPath = sdk.ZooKeeperRoot + "/config"
 type members struct {
 	host      sdk.Host
 	doctor    Doctor
-	findings  func(context.Context, []sdk.Identity) []Finding
 	counters  func() Counters
 	frontends func(super bool) any
 }

@@ -14,7 +14,7 @@ import (
 
 func TestMembersAndStatus(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		a := serve(t, open(t, core.Config{}), http.Config{Validators: func(bool) any { return []map[string]any{{"name": "v"}} }})
+		a := serve(t, open(t, core.Config{}), http.Config{Validators: func([]sdk.Identity, bool) any { return []map[string]any{{"name": "v"}} }})
 		for address, want := range map[string]string{
 			"/v1/members":    `"id":"n1"`,
 			"/v1/status":     `"serving":true`,
@@ -35,7 +35,7 @@ func TestMembersAndStatus(t *testing.T) {
 // echoDoctor names the audience in its only finding, and has vitals of three members.
 type echoDoctor struct{}
 
-func (echoDoctor) Findings(_ context.Context, audience http.Audience) []http.Finding {
+func (echoDoctor) Findings(_ context.Context, audience http.Audience, _ []sdk.Identity) []http.Finding {
 	return []http.Finding{{Check: "audience", State: "ok", Text: fmt.Sprint("for ", audience)}}
 }
 
@@ -97,12 +97,16 @@ func TestMembersHaveVitalsUnlessTheyAreDown(t *testing.T) {
 	})
 }
 
+// namingDoctor names the caller in its only finding.
+type namingDoctor struct{ echoDoctor }
+
+func (namingDoctor) Findings(_ context.Context, _ http.Audience, who []sdk.Identity) []http.Finding {
+	return []http.Finding{{State: "ok", Text: fmt.Sprint(who)}}
+}
+
 func TestDoctorLearnsWhoTheReaderIs(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		echo := func(_ context.Context, who []sdk.Identity) []http.Finding {
-			return []http.Finding{{State: "ok", Text: fmt.Sprint(who)}}
-		}
-		a := serve(t, open(t, core.Config{}), http.Config{Doctor: echoDoctor{}, OwnFindings: echo})
+		a := serve(t, open(t, core.Config{}), http.Config{Doctor: namingDoctor{}})
 		got := a.as("ann", "secret").send("GET", "/v1/doctor", "").text
 		if !strings.Contains(got, "ann") {
 			t.Error(got)

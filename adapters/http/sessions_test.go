@@ -1,6 +1,7 @@
 package http_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -144,7 +145,10 @@ func TestDenials(t *testing.T) {
 			{Time: 1, Validator: "v", Path: "/open", Op: "setData", Session: 7, Who: []sdk.Identity{{Scheme: "ip", ID: "10.0.0.7"}}, Reason: "port 99999"},
 			{Time: 2, Validator: "v", Path: "/private", Op: "setData", Session: 7, Reason: "password too short: x"},
 		}
-		a := serve(t, open(t, core.Config{}), http.Config{Denials: func() []sdk.Denial { return denied }})
+		list := func(context.Context, []sdk.Identity, string, string) sdk.ClusterDenials {
+			return sdk.ClusterDenials{Denials: denied}
+		}
+		a := serve(t, open(t, core.Config{}), http.Config{ClusterDenials: list})
 		a.ask("POST", "/v1/node", `{"path":"/open"}`, nil)
 		a.as("alice", "secret").ask("POST", "/v1/node", `{"path":"/private","acl":[{"perms":"cdrwa","scheme":"auth","id":""}]}`, nil)
 		if got := a.send("GET", "/v1/denials", "").text; !strings.Contains(got, "99999") || strings.Contains(got, "password") || strings.Contains(got, "10.0.0.7") {

@@ -34,7 +34,6 @@ type cell struct {
 	stores   [3]string
 	adapters [3]*adapter
 	size     atomic.Int32 // members of the cluster: the first of the nodes
-	old      atomic.Bool  // the cluster may not have a NATS cluster yet
 }
 
 // partOf is the host of a node in a cluster that has only the first of the nodes.
@@ -89,11 +88,6 @@ func openCell(t *testing.T) *cell {
 			near, far := net.Pipe()
 			go c.relays[i].Serve(far) // ends with the connection
 			return near, nil
-		}, func() error {
-			if c.old.Load() {
-				return errors.New("a member has an earlier release")
-			}
-			return nil
 		})
 	}
 	t.Cleanup(func() { // before the nodes

@@ -45,7 +45,7 @@ func (d directPublisher) run(ctx context.Context) {
 	c := d.broker.cluster
 	standby := cluster.Standby{Ready: func(other string) { d.standBy(d.broker.address(), other) }, Stalled: d.report, Timeout: d.healthTimeout}
 	for ctx.Err() == nil && (c == nil || c.AwaitLead(ctx, standby)) {
-		d.activator.arrive() // the publisher of the stream waits until no member has a login, also that of release 0.5.0
+		d.activator.arrive() // the publisher of the stream waits until no member has a login
 		var err error
 		if c == nil {
 			err = d.publish(ctx, nil)

@@ -7,7 +7,7 @@
 // to publish, and reads the tree after a gap. This package holds the [Settings], connects to NATS, and starts, retries and
 // restarts the parts. The parts are the packages below internal.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 //
 // # Accounts
 //

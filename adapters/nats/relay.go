@@ -27,9 +27,9 @@ func NewRelayOn(listener net.Listener) *Relay { return &Relay{relay.NewOn(listen
 func (r *Relay) Setting() string { return r.relay.Setting() }
 
 // Start accepts the adapter's connections until Close. The function link connects to another member, which passes its end of
-// the connection to Serve. The function mayForm returns why the members cannot form a NATS cluster yet, or nil.
-func (r *Relay) Start(link func(ctx context.Context, member string) (net.Conn, error), mayForm func() error) {
-	r.relay.Start(link, mayForm)
+// the connection to Serve.
+func (r *Relay) Start(link func(ctx context.Context, member string) (net.Conn, error)) {
+	r.relay.Start(link)
 }
 
 // PermitReplacement lets a majority of the members replace a NATS cluster whose data it lacks, whenever may returns nil.

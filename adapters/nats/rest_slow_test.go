@@ -255,11 +255,10 @@ func declare(t *testing.T, url string, config jetstream.ConsumerConfig) (consume
 // Programs declare their consumers again after servers have joined, and continue at their places under every deliver
 // policy. It runs alone, because a merge goes on without a member that misses the roll calls, and publishes a gap.
 func TestConsumersKeepTheirSettingsAndPlaces(t *testing.T) {
-	for name, owners := range map[string]int{"one server grows to three": 1, "three streams of an earlier release merge": 3} {
+	for name, owners := range map[string]int{"one server grows to three": 1, "three standalone streams merge": 3} {
 		t.Run(name, func(t *testing.T) {
 			c, start := openCell(t), time.Now().Add(-time.Hour).UTC().Truncate(time.Second)
 			c.size.Store(int32(owners))
-			c.old.Store(true)
 			consumers := map[string]jetstream.Consumer{}
 			for i := range owners {
 				c.run(i, owners == 1)
@@ -280,7 +279,6 @@ func TestConsumersKeepTheirSettingsAndPlaces(t *testing.T) {
 			for i := range c.adapters {
 				c.rest(i)
 			}
-			c.old.Store(false)
 			for i := range c.adapters {
 				until(t, fmt.Sprint("server ", i, " joined"), func() bool { return c.joined(i) })
 			}

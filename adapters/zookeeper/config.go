@@ -20,11 +20,6 @@ const (
 	DefaultWriteTimeout     = 10 * time.Second
 )
 
-// MaxFrameLimit was the largest Config.FrameLimit up to release 0.3.0.
-//
-// Deprecated: Use wire.HighestFrameLimit.
-const MaxFrameLimit = 8 << 20
-
 // DefaultMaxPerAddress is ZooKeeper's limit (maxClientCnxns), for whoever fills in a Config; its zero value has none.
 const DefaultMaxPerAddress = 60
 

@@ -41,8 +41,7 @@ var keeperFlags = [...]sdk.OpKind{
 	14: sdk.OpGetData, // of keeperSizePath
 }
 
-// leveled is a host that has Keeper's operations, as far as the feature level of its cluster allows. The host of a plugin is
-// none.
+// leveled is a host that has Keeper's operations, which is the core itself. The host of a plugin is none.
 type leveled interface{ Level() int }
 
 // keeper decides whether a connection speaks the protocol of ClickHouse Keeper; DESIGN.md has the reasons. The reader of the
@@ -95,9 +94,9 @@ func (k *keeper) noticeKind(kind sdk.OpKind) {
 	}
 }
 
-// works reports whether the connection can use an operation. The feature level never goes down, so that stays true.
+// works reports whether the connection can use an operation.
 func (k *keeper) works(kind sdk.OpKind) bool {
-	return kind.Info().Level <= k.host.Level() && !(k.readOnly && kind.Writes())
+	return !k.readOnly || !kind.Writes()
 }
 
 // notice looks at a request, and returns the question that it asks, or nil.

@@ -144,25 +144,12 @@ func TestAnApplicationKeepsItsOwnKeeper(t *testing.T) {
 	})
 }
 
-// atLevel is a server whose cluster has an earlier feature level.
-type atLevel struct {
-	sdk.Host
-	level int
-}
-
-func (h atLevel) Level() int { return h.level }
-
 func TestKeepersFlagsNameOnlyWhatWorks(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		e := newEnsemble(t, core.Config{ReadOnly: true})
 		left := e.leader()
-		address, _ := serve(t, atLevel{e.nodes[left], 3}, zookeeper.Config{})
+		address, _ := serve(t, struct{ sdk.Host }{e.nodes[left]}, zookeeper.Config{}) // as in a plugin
 		c := connected(t, address)
-		c.reads(wire.KeeperFlagsPath, "\xc5\xbe") // without 2, 3, 4, 6 and 9
-		c.reads(wire.KeeperVersionPath, "2")
-
-		address, _ = serve(t, struct{ sdk.Host }{e.nodes[left]}, zookeeper.Config{}) // as in a plugin
-		c = connected(t, address)
 		c.must(sdk.CodeNoNode, getOf(wire.KeeperFlagsPath))
 		c.speaksZooKeeper()
 
@@ -170,7 +157,7 @@ func TestKeepersFlagsNameOnlyWhatWorks(t *testing.T) {
 		e.stops[(left+1)%3]()
 		e.stops[(left+2)%3]()
 		c.drain()
-		e.reader(left).reads(wire.KeeperFlagsPath, "\xc5\x32") // nor 8, 12 and 13, as while the cluster follows an ensemble
+		e.reader(left).reads(wire.KeeperFlagsPath, "\xc5\x32") // without the writes, as while the cluster follows an ensemble
 	})
 }
 

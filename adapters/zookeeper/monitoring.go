@@ -58,7 +58,7 @@ func (a AdminServer) Numbers(ctx context.Context, host sdk.Host) map[string]floa
 // Top counts what clients do for a while, or until ctx ends. Counting paths slows each request a little, so the Servers
 // count them only during a call with withPaths.
 func (a AdminServer) Top(ctx context.Context, during time.Duration, withPaths bool) Top {
-	return topOf(a.admin().Top(ctx, during, withPaths))
+	return a.admin().Top(ctx, during, withPaths)
 }
 
 func (a AdminServer) admin() (admin monitor.Admin) {

@@ -1,9 +1,9 @@
 package zookeeper
 
-import "github.com/grove-coordination/grove/adapters/zookeeper/internal/monitor"
-
-// The types of this file are not aliases of monitor's, because apidiff reports a type that moves to another package as an
-// incompatible change.
+import (
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/monitor"
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
+)
 
 // ClusterReport is the answer to the four-letter word memb, as JSON on one line. ZooKeeper does not have this word. 'grove
 // member list' prints the report, and other commands learn from it where the server has its admin port. The word is always
@@ -16,48 +16,24 @@ type ClusterReport struct {
 	Problem  string         `json:"problem,omitempty"`  // why the server does not serve
 	Members  []MemberReport `json:"members"`            // sorted by ID
 
-	Listen    string     `json:"listen,omitempty"`    // address where the port that answers listens
-	Directory *Directory `json:"directory,omitempty"` // nil up to release 0.4.0
+	Listen    string     `json:"listen,omitempty"` // address where the port that answers listens
+	Directory *Directory `json:"directory,omitempty"`
 
-	// Former has the addresses that a retired member remembers, because Members is then empty. It is nil up to release 0.7.0.
+	// Former has the addresses that a retired member remembers, because Members is then empty.
 	Former []MemberReport `json:"former,omitempty"`
 }
 
 // Directory tells a client how to reach the other ports of a server.
-type Directory monitor.Directory
+type Directory = monitor.Directory
 
 // MemberReport describes a member in a ClusterReport.
-type MemberReport monitor.MemberReport
+type MemberReport = monitor.MemberReport
 
 // Top says what the clients of this process did during some seconds.
-type Top struct {
-	Seconds float64     `json:"seconds"`
-	Clients []TopClient `json:"clients"` // those with requests, the busiest first
-	Paths   []TopPath   `json:"paths"`   // null if paths were not counted
-	Others  int64       `json:"others"`  // requests for paths beyond those that could be counted
-}
+type Top = monitor.Top
 
 // TopClient describes a connection in a Top.
-type TopClient monitor.TopClient
+type TopClient = monitor.TopClient
 
 // TopPath describes a path that clients have read or written, whether its node exists or not.
-type TopPath struct {
-	Path   string `json:"path"`
-	Reads  int64  `json:"reads"`
-	Writes int64  `json:"writes"`
-}
-
-// topOf converts the monitor's result.
-func topOf(t monitor.Top) Top {
-	top := Top{Seconds: t.Seconds, Clients: make([]TopClient, len(t.Clients)), Others: t.Others}
-	for i, client := range t.Clients {
-		top.Clients[i] = TopClient(client)
-	}
-	if t.Paths != nil {
-		top.Paths = make([]TopPath, len(t.Paths))
-	}
-	for i, path := range t.Paths {
-		top.Paths[i] = TopPath(path)
-	}
-	return top
-}
+type TopPath = stats.PathCount

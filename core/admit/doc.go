@@ -6,7 +6,7 @@
 // install them, and they are replicated, versioned and protected by ACLs like other nodes. The [Door] of each node learns
 // of every change from Apply and keeps compiled validators for the rules in force.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 //
 // # Why a verdict is never out of date
 //

@@ -17,5 +17,5 @@
 // Each client runs on the goroutine of its caller. Each crashed node has a goroutine that closes what is left of the node;
 // Close waits for it.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 package coretest

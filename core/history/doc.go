@@ -15,7 +15,7 @@
 // before its first recorded change, that change creates two entries, provided that the policy keeps more than one. The first
 // entry has the earlier data, with the transaction and the time that wrote it, but without the writer.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 //
 // # Bounds
 //

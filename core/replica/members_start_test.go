@@ -591,7 +591,7 @@ func TestFounderReturnsAfterTheMembersHaveChanged(t *testing.T) {
 		c.start(n2)
 		c.settle()
 		c.kill(n2)
-		n2.inStore(t, func(s *disk.Store) error { // release 0.3.0 would refuse the list without this note
+		n2.inStore(t, func(s *disk.Store) error {
 			if list, _, err := s.MemberList(); err != nil || list != cluster.NewID(n2.cfg.Members) {
 				return fmt.Errorf("the noted list is %v: %v", list, err)
 			}

@@ -7,7 +7,7 @@ import "github.com/hashicorp/raft"
 // term. No issue of hashicorp/raft is known.
 //
 // A candidate asks only once in a term, so this node never needs to grant a vote again. Delete this file when raft records
-// the id of the candidate. See also peer/workaround_votes.go, which protects voters of earlier releases.
+// the id of the candidate. See also peer/workaround_votes.go.
 
 // lastVoteKey is the key under which raft stores the candidate.
 const lastVoteKey = "LastVoteCand"

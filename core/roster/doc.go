@@ -30,5 +30,5 @@
 //
 // [Load] also reads version 1, which has no second port, and in which every address for clients was announced by its member.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 package roster

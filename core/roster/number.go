@@ -15,7 +15,7 @@ import (
 var numbered = regexp.MustCompile(`[0-9]+$`)
 
 // SetLevel tells the roster the feature level of the cluster, and reports whether the text changes by that. At level 1 a
-// number has the last nine digits of the name, because the first release writes it so.
+// number has the last nine digits of the name, because feature level 1 has that format.
 func (r *Roster) SetLevel(level uint64) bool {
 	before := r.Text(0)
 	r.level = feature.Level(level)

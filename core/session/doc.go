@@ -8,7 +8,7 @@
 //     implements [sdk.Session].
 //   - [Tracker] belongs to the leader: it notes when each session was last heard of, and finds the ones that have expired.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 //
 // # Order
 //

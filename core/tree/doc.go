@@ -20,7 +20,7 @@
 // made when a reader first asks for them, and are shared by all readers until a child is created or deleted. Then they are
 // updated, not made again. For a node with very many children, call Ready and Prepare before the read.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 //
 // # Parts
 //

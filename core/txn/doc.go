@@ -4,13 +4,12 @@
 // The package decides nothing about a record and does not apply it. It is pure, and any number of goroutines may call its
 // functions.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 //
 // # Format
 //
-// The kinds from Raise on belong to feature level 2: they are in the log only after a Raise. Release 0.1.0, which has level
-// 1, cannot read them. Restore belongs to level 3, Access and Lapse to level 4, Trim and Claim to level 5, and Reserve and
-// Admit to level 6.
+// The kinds from Raise on belong to feature level 2: they are in the log only after a Raise. Restore belongs to level 3,
+// Access and Lapse to level 4, Trim and Claim to level 5, and Reserve and Admit to level 6.
 //
 // A record has exactly one encoding, so equal records have equal bytes. Old logs must stay readable: version 1 never
 // changes, another layout gets another first byte, and the numbers below are only appended to.

@@ -17,7 +17,7 @@
 // Watches belong to a connection and are not replicated. Each node knows only the watches of the clients that it serves, and
 // a client that reconnects registers its watches again.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 //
 // # Data structures
 //

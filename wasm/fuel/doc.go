@@ -18,7 +18,7 @@
 //
 // The count is exact and is part of the program. So it is the same in the compiling and in the interpreting engine.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 //
 // # Safety
 //

@@ -5,7 +5,7 @@
 // not in its configuration. Only the leader listens on its quorum port, and that is how it is found. Ensembles of ZooKeeper
 // 3.5 to 3.10 are understood.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 //
 // # Protocol
 //

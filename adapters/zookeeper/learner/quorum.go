@@ -17,7 +17,7 @@ type Quorum struct {
 	// direct says that this observer has reached a leader at the address of its configuration. So no proxy and no port
 	// mapping is between them, and the other addresses of the configuration are valid here too.
 	direct bool
-	// bare says that the groups and weights are unknown, because release 0.2.0 stored only the addresses.
+	// bare says that the groups and weights are unknown, because the stored form has only the addresses.
 	bare bool
 }
 
@@ -148,8 +148,6 @@ const (
 // String encodes the quorum as a list with commas: the election addresses, and then one item with all else.
 //
 //	zk1:3888,zk2:3888,direct;QUORUMPORT GROUP WEIGHT IP...;QUORUMPORT GROUP WEIGHT IP...
-//
-// Release 0.2.0 takes the last item for one more server that may run, which only makes it more careful.
 func (q Quorum) String() string {
 	items := q.electionAddresses()
 	if q.bare || len(items) == 0 {

@@ -15,5 +15,5 @@
 // Flags: -ops is the number of steps for each seed, -seeds the number of seeds, -first the first seed, and -v prints the
 // requests. By default 20 seeds run 100,000 steps together. The same seed always gives the same requests.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 package oracle

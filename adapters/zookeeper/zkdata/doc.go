@@ -19,5 +19,5 @@
 // The package starts no goroutine and uses no clock. The memory that it allocates follows from what it has read, not from
 // the lengths in the input.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 package zkdata

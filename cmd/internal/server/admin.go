@@ -24,13 +24,12 @@ func (f *frontends) addAdmin(cfg *config.Config, opts frontendOptions) {
 		return
 	}
 	f.all = append(f.all, admin.New(admin.Config{
-		Listener:   opts.ports.admin,
-		Logger:     opts.log,
-		Metrics:    opts.metrics.Registry,
-		Instance:   f.instance,
-		Frontends:  func() any { return opts.pluginStates() },
-		Validators: func() any { return opts.node.RulesFor(nil) },
-		Denials:    func() []sdk.Denial { return opts.node.DenialsFor(nil) },
+		Listener:  opts.ports.admin,
+		Logger:    opts.log,
+		Metrics:   opts.metrics.Registry,
+		Instance:  f.instance,
+		Frontends: func() any { return opts.pluginStates() },
+		Denials:   func() []sdk.Denial { return opts.node.DenialsFor(nil) },
 		DenialCounts: func(ctx context.Context, who []sdk.Identity, user, password string) sdk.DenialCounts {
 			if who == nil {
 				who = opts.credentials.WithLogin(opts.credentials.SASLIdentity(user, password), user, password)
@@ -57,7 +56,7 @@ func (f *frontends) addAdmin(cfg *config.Config, opts frontendOptions) {
 		},
 		HasProviders:   func() bool { return len(opts.providers.States()) > 0 },
 		AccountDenials: opts.node.ClusterDenials,
-		ValidatorsFor:  func(who []sdk.Identity) any { return opts.node.RulesFor(who) },
+		Validators:     func(who []sdk.Identity) any { return opts.node.RulesFor(who) },
 		Replays: func(ctx context.Context, who []sdk.Identity) bool {
 			me, err := opts.node.Access(ctx, sdk.Operator{Identities: who}, access.Request{Do: access.Self})
 			return err == nil && (len(me.Caller.Owns) > 0 || slices.Contains(me.Caller.Rights, access.RightRules))
@@ -103,7 +102,7 @@ func adminTeams(monitors []sdk.Identity, examiner *health.Examiner, opts fronten
 			return opts.node.Identities(opts.credentials.FileUser(user, password))
 		},
 		Frontends: func(all any) any { return visibleFrontends(all.([]plugins.State), false) },
-		VitalsFor: func(ctx context.Context, all any, who []sdk.Identity) any {
+		Vitals: func(ctx context.Context, all any, who []sdk.Identity) any {
 			return examiner.Redact(ctx, all.([]doctor.Probe), who)
 		},
 	}

@@ -243,8 +243,8 @@ func (b *backend) startRelay() {
 	if b.relay == nil {
 		return
 	}
-	b.relay.PermitReplacement(func() error { return checkNATSLevel(b.node, core.NATSGenerationsLevel) })
-	b.relay.Start(b.node.Link, func() error { return checkNATSLevel(b.node, core.FloorLevel) })
+	b.relay.PermitReplacement(func() error { return checkNATSGenerations(b.node) })
+	b.relay.Start(b.node.Link)
 	// The core waits for the relay's connections when it closes, so the relay must close first. Closing it twice is safe.
 	b.closeLater(relayName, b.relay)
 }

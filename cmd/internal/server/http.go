@@ -26,8 +26,6 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 		Uses:    f.ledger.For,
 		KeyRoot: sdk.KeyRoot(cfg.Etcd.Root),
 
-		OwnFindings: f.examiner.FindingsFor,
-
 		Require: cfg.ZooKeeper.Require,
 		Subject: zookeeper.Subject,
 		Login:   opts.credentials.SASLIdentity,
@@ -36,7 +34,7 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 
 		WrongPassword: opts.credentials.WrongPassword,
 		ShowAddresses: zookeeper.Config{Words: cfg.ZooKeeper.Words, Require: cfg.ZooKeeper.Require}.Answers("cons"),
-		ValidatorsFor: func(who []sdk.Identity, trusted bool) any { return visibleRules(opts.node.RulesFor(who), who, trusted) },
+		Validators:    func(who []sdk.Identity, trusted bool) any { return visibleRules(opts.node.RulesFor(who), who, trusted) },
 		ValidatorsAt: func(who []sdk.Identity, trusted bool, path string) any {
 			others := func(r admit.RuleStatus) bool { return !r.Covers(path) }
 			return visibleRules(slices.DeleteFunc(opts.node.RulesFor(who), others), who, trusted)

@@ -101,11 +101,10 @@ func (b *backend) natsConsumers(c *config.NATS) *natsconsumers.Client {
 	return natsconsumers.New(b.relay.DialConsumers)
 }
 
-// checkNATSLevel returns an error if the feature level is too low for a NATS cluster, whose data a member of an earlier
-// release could not read.
-func checkNATSLevel(node *core.Node, needed int) error {
-	if level := node.Level(); level < needed {
-		return fmt.Errorf("the cluster has feature level %d, and needs %d", level, needed)
+// checkNATSGenerations returns an error if the feature level is too low to replace the NATS cluster.
+func checkNATSGenerations(node *core.Node) error {
+	if level := node.Level(); level < core.NATSGenerationsLevel {
+		return fmt.Errorf("the cluster has feature level %d, and needs %d", level, core.NATSGenerationsLevel)
 	}
 	return nil
 }

@@ -12,8 +12,8 @@ import (
 
 // The settings of a space are its rules, its modules and the policies of its history. They are nodes below /grove.
 
-// SpaceMark follows the name of a space in the names of its rules and modules. No earlier release's command or route makes
-// such a name, and no space can be added while a node has its prefix.
+// SpaceMark follows the name of a space in the names of its rules and modules. No other rule gets that name from a
+// command or a route, and no space can be added while a node has its prefix.
 const SpaceMark = ":"
 
 // What one space may have. It does not count towards the limits of the cluster.

@@ -44,8 +44,8 @@ func countGrants(t *Table, k *token, sign int) {
 	}
 }
 
-// displacedByGrants returns the leftovers that must make room for the grants of a new token. An owner that an earlier
-// release has left above the limit need only make room for that token.
+// displacedByGrants returns the leftovers that must make room for the grants of a new token. An owner that is above the
+// limit from a lower feature level need only make room for that token.
 func displacedByGrants(e *edit, k *token) (displaced []*token, err *access.Error) {
 	owner, bytes := k.owner(), k.grantBytes()
 	lacking := min(e.tokenBytes[owner]+bytes-maxTokenBytes, bytes)

@@ -7,8 +7,9 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Release 0.5.0 limited only the leases of accounts. So in a cluster whose accounts are that old, a program without one may
-// depend on more leases than a user gets. It keeps them, unless it has had an account, and with that the limit.
+// Below feature.UserLimits, only the leases of accounts have a limit. So in a cluster whose accounts are that old, a
+// program without one may depend on more leases than a user gets. It keeps them, unless it has had an account, and with
+// that the limit.
 
 // maxUnlinked is how many former links a table remembers.
 const maxUnlinked = 1000

@@ -129,14 +129,14 @@ func (l *Last) write() {
 	l.written = at
 }
 
-// formatLast returns the line of the file: a time in the format of RFC 3339. Its fraction of a second is a checksum, so that
-// earlier releases can read it. A damaged time would spread to the other members, and could hide missing backups.
+// formatLast returns the line of the file: a time in the format of RFC 3339. Its fraction of a second is a checksum,
+// because a damaged time would spread to the other members, and could hide missing backups.
 func formatLast(at time.Time) string {
 	seconds := at.UTC().Format("2006-01-02T15:04:05")
 	return fmt.Sprintf("%s.%09dZ", seconds, crc32.ChecksumIEEE([]byte(seconds))%1e9)
 }
 
-// parseLast returns the time in the line of the file. Earlier releases write no fraction.
+// parseLast returns the time in the line of the file. A line without a fraction has no checksum.
 func parseLast(line string) (time.Time, error) {
 	at, err := time.Parse(time.RFC3339, line)
 	if err == nil && strings.ContainsAny(line, ".,") && line != formatLast(at) {

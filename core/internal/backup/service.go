@@ -65,8 +65,7 @@ func New(cfg Config) *Service { return &Service{cfg: cfg, streams: make(map[uint
 // Handle carries out one step for a session. The reply reports a failure.
 func (s *Service) Handle(ctx context.Context, session int64, r control.BackupRequest) (reply control.BackupReply) {
 	if s.cfg.Encrypted && !r.Decided && (r.Do == control.BackupBegin || r.Do == control.BackupChanges) {
-		// Only a program of an earlier release shows the text.
-		return control.BackupReply{NeedsKey: true, Error: "the server encrypts its data, and this release of grove cannot encrypt a backup"}
+		return control.BackupReply{NeedsKey: true, Error: "the server encrypts its data, and the request does not say whether to encrypt the backup"}
 	}
 	var err error
 	switch r.Do {

@@ -94,7 +94,7 @@ func (b *block) readCompressed(cipher disk.Cipher) ([]byte, error) {
 	return compressed, nil
 }
 
-var errTooLarge = errors.New("an earlier release has written more ACLs into a block than the server has memory for")
+var errTooLarge = errors.New("a block from below feature level 8 has more ACLs than the server has memory for")
 
 // read returns the transactions of the block. The capacity is that of Config.
 func (b *block) read(cipher disk.Cipher, capacity int64) (page *Page, err error) {

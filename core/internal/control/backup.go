@@ -73,7 +73,7 @@ type BackupReply struct {
 
 	WantsSaved bool `json:"wants_saved,omitempty"` // for begin and changes: the server knows the step saved
 
-	Encrypted bool `json:"encrypted,omitempty"` // the server encrypts its data folder; releases up to 0.5.0 do not say so
+	Encrypted bool `json:"encrypted,omitempty"` // the server encrypts its data folder
 
 	Followed bool `json:"followed,omitempty"` // for begin: the cluster monitors a continuous backup
 

@@ -19,13 +19,12 @@ type ChangedRequest struct {
 	Transactions int `json:"transactions,omitempty"`
 }
 
-// changedCarrier is the wire form of a ChangedRequest. Release 0.7.0 takes it for a ReadinessRequest without rules, and
-// answers null. It would log and count any unknown request as a failed change of the members.
+// changedCarrier is the wire form of a ChangedRequest. It shares its prefix with a ReadinessRequest.
 type changedCarrier struct {
 	*ChangedRequest `json:"changed"`
 }
 
-// Reshape returns the request in its wire form. Releases without a ReadinessRequest take that for a change of the members,
+// Reshape returns the request in its wire form. ZooKeeper takes that for a change of the members,
 // so it has a version that never matches.
 func (r ChangedRequest) Reshape() sdk.Reshape {
 	return sdk.Reshape{Members: readinessPrefix + string(encodeJSON(changedCarrier{&r})), Version: math.MaxInt64}

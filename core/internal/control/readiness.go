@@ -13,7 +13,7 @@ type ReadinessRequest struct {
 	Zxid  int64    `json:"zxid"` // a member is not ready before it has applied this transaction
 }
 
-// Reshape returns the request in its wire form. An earlier release takes that for a change of the members, so it has a
+// Reshape returns the request in its wire form. ZooKeeper takes that for a change of the members, so it has a
 // version that never matches.
 func (r ReadinessRequest) Reshape() sdk.Reshape {
 	return sdk.Reshape{Members: readinessPrefix + string(encodeJSON(r)), Version: math.MaxInt64}
@@ -31,7 +31,6 @@ const (
 	MemberBehind    = "behind" // it serves clients, and lacks the transaction
 	MemberAway      = "away"   // it has not answered in time, or lacks the transaction and serves no clients
 	MemberDown      = "down"   // it cannot be reached
-	MemberOlder     = "older"  // its release does not know the question
 )
 
 // MemberReadiness is one member's answer to a ReadinessRequest. The reply is a list of them, in JSON.

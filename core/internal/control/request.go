@@ -19,8 +19,7 @@ type Request interface {
 	describe() (operation, details string)
 }
 
-// These prefixes mark the other requests in the field Members of a reconfig. Release 0.1.0 refuses such a text as a member
-// that it cannot read.
+// These prefixes mark the other requests in the field Members of a reconfig.
 const (
 	levelPrefix     = "level="    // a number follows
 	leaderPrefix    = "leader="   // the ID of a member follows

@@ -8,7 +8,7 @@
 //     that is not applied before the mark is never applied.
 //  3. When the member has applied the mark, the sender proposes the remaining records again, in their order. The hold ends.
 //
-// So each record takes effect once, and the log has nothing that an earlier release cannot read.
+// So each record takes effect once.
 //
 // The sender gives up if no leader comes in time, or if the member is unwell. The member then closes the connections of its
 // clients, which look for another one. It does the same when it loads a snapshot, which does not tell what became of a

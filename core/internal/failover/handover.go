@@ -25,7 +25,7 @@ const (
 const agreed = "ok"
 
 // Handover changes the leader on purpose. The leader first asks each member to hold, and a member answers when it has no
-// record in flight. So raft's transfer meets no writes, and a member of release 0.5.0 keeps its clients too.
+// record in flight. So raft's transfer meets no writes.
 //
 // A question has one byte for the step, and the leader's term in 8 bytes, big-endian.
 type Handover struct {

@@ -11,11 +11,12 @@ package feature
 type Level uint64
 
 const (
-	// First is the level of release 0.1.0, at which every cluster starts.
+	// First is the level at which every cluster starts.
 	First = 1
-	// Floor is the lowest level at which a member serves: that of the last release, FloorRelease. A cluster with a lower
-	// level raises it first.
-	Floor        = 7
+	// Floor is the lowest level at which a member serves: that of the last release. A cluster with a lower level raises it
+	// first.
+	Floor = 7
+	// FloorRelease is the number of the last release, for messages.
 	FloorRelease = "0.9.0"
 	// Newest is the newest level that this release supports. A release that adds a kind of record, or changes the format of
 	// snapshots, needs a new one.
@@ -25,7 +26,7 @@ const (
 // Feature is a behaviour that all members of a cluster must share. Its value is the level that introduced it.
 type Feature Level
 
-// The features of level 2, which release 0.2.0 introduced.
+// The features of level 2.
 const (
 	LevelRecords     Feature = 2 // the log and the snapshot contain the level
 	Digests          Feature = 2 // the members compare digests of their state
@@ -42,7 +43,7 @@ const (
 	Migration        Feature = 2 // the cluster can follow a ZooKeeper ensemble
 )
 
-// The features of level 3, which release 0.3.0 introduced.
+// The features of level 3.
 const (
 	RuleKinds   Feature = 3 // a rule can be a schema, an expression or a built-in validator, and can keep the rule before it
 	RuleAuthors Feature = 3 // the tree records who wrote each rule
@@ -50,7 +51,7 @@ const (
 	Restores    Feature = 3 // the log of a restored cluster says where the backup has ended
 )
 
-// The features of level 4, which release 0.4.0 introduced.
+// The features of level 4.
 const (
 	StoredBytes  Feature = 4 // quotas, the history and leases limit names and ACLs, and a superuser's quota is read-only
 	Accounts     Feature = 4 // accounts, roles, tokens and spaces
@@ -62,7 +63,7 @@ const (
 	RuleRemarks  Feature = 4 // a rule can warn and fill in defaults, and a module has calls for that and for what it reads
 )
 
-// The features of level 5, which release 0.5.0 introduced.
+// The features of level 5.
 const (
 	AddressLinks         Feature = 5 // an address can log in to an account
 	TeamKeys             Feature = 5 // spaces can lie in that of etcd's keys, and a removed space notes their revision
@@ -75,7 +76,7 @@ const (
 	Holdings             Feature = 5 // sessions and leases belong to a user, and end with its login or its account
 )
 
-// The features of level 6, which release 0.6.0 introduced.
+// The features of level 6.
 const (
 	LockClaims Feature = 6 // etcd's frontend, which has its own copy of this number, claims the key of a lock in the root
 
@@ -98,7 +99,7 @@ const (
 	LoginStreams Feature = 6 // every login can get a NATS stream on demand, and a stream can pass to tokens that may read more
 )
 
-// The features of level 7, which release 0.7.0 introduced.
+// The features of level 7.
 const (
 	ServiceAccounts Feature = 7 // an account can belong to a space, whose owners manage it
 
@@ -113,7 +114,7 @@ const (
 const (
 	KeptConsumers Feature = 8 // an account with its own NATS stream still reaches its consumers on the shared stream
 
-	NATSGenerations Feature = 8 // a majority can replace the NATS cluster, which a member of an earlier release could not join
+	NATSGenerations Feature = 8 // a majority can replace the NATS cluster, which a member of the last release could not join
 
 	PasswordLogins Feature = 8 // the tokens that a password has created end with that password
 

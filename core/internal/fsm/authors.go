@@ -52,7 +52,8 @@ func (s *State) spaceOfRule(rule string) string {
 	return ""
 }
 
-// fixAuthors gives the rules of release 0.4.0 a copy of their authors' rights, when the feature level allows that.
+// fixAuthors gives the rules from below feature.RuleRights a copy of their authors' rights, when the feature level allows
+// that.
 func (m *Machine) fixAuthors() {
 	if m.Migration.Follows() { // the ensemble gives out the zxids, and has no accounts
 		return

@@ -45,8 +45,8 @@ func (m *Machine) ApplyMembers(members []sdk.Member) {
 	m.writeMemberList()
 }
 
-// applyAnnounce records where clients reach a member. An empty address withdraws the last one, except in release 0.1.0,
-// which takes it for an address.
+// applyAnnounce records where clients reach a member. An empty address withdraws the last one, except at feature level 1,
+// where it counts as an address.
 func (m *Machine) applyAnnounce(t *txn.Txn) {
 	var changed bool
 	if t.Clients == "" && m.Level.Has(feature.WithdrawnAddress) {

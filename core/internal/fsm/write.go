@@ -118,7 +118,7 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 	return sdk.Message{Zxid: m.Zxid, Code: code, Result: result}
 }
 
-// invalidateEphemeralTTL replaces that mode by an invalid one, so that the tree refuses it as release 0.1.0 does.
+// invalidateEphemeralTTL replaces that mode by an invalid one, so that the tree refuses it at feature level 1.
 func invalidateEphemeralTTL(op *sdk.Op) {
 	if op.Mode.EphemeralTTL() {
 		op.Mode = -1

@@ -27,7 +27,6 @@ var checks = [...]func(*Session, []sdk.Identity, *sdk.Op) *sdk.Rejection{
 	(*Session).checkKeyReads,
 	(*Session).checkLarge,
 	(*Session).checkRoom,
-	(*Session).checkLevel,
 	(*Session).checkRoles,
 	(*Session).checkSystemNodes,
 	(*Session).checkQuotas,

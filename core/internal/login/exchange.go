@@ -98,7 +98,7 @@ func (e *Exchange) fetch(ctx context.Context, member string) {
 		if err == nil {
 			err = e.learn(list)
 		}
-		if err == nil || errors.Is(err, question.ErrUnknown) {
+		if err == nil {
 			return
 		}
 		sleep.For(ctx, fetchInterval)

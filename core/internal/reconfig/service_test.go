@@ -17,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/core/roster"
+	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -40,8 +41,15 @@ type fakeLog struct {
 func newService(l *fakeLog) *Service {
 	l.store = store.New(feed.Default())
 	l.set(sdk.Member{ID: "n1", Addr: "h1:1"})
-	return New(Config{Leadership: steadyLeader{}, ID: "n1", JoinTimeout: 1, Log: l, Store: l.store, Logger: slog.New(slog.DiscardHandler)})
+	return New(Config{
+		Leadership: steadyLeader{}, Proposer: noHolds{}, ID: "n1", JoinTimeout: 1, Log: l, Store: l.store, Logger: slog.New(slog.DiscardHandler),
+	})
 }
+
+// noHolds refuses every record, so a change goes on without a hold.
+type noHolds struct{ Proposer }
+
+func (noHolds) Propose(context.Context, txn.Txn) error { return sdk.ErrNotServing }
 
 // replace replaces or removes a member, if the list still has the index after.
 func (l *fakeLog) replace(after uint64, id string, by ...sdk.Member) (uint64, error) {

@@ -19,7 +19,7 @@ const (
 	idSize       = 8
 	positionSize = 16
 
-	// So many fit into a question of release 0.4.0.
+	// So many fit into one question.
 	maxAsked  = cluster.MaxText / positionSize                  // sessions in one GetPositions
 	maxStored = (cluster.MaxText - 1) / (idSize + positionSize) // sessions in one StorePositions
 )

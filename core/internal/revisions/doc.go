@@ -41,5 +41,5 @@
 //	value  writes; unless that is 0: created, modified, lease and data
 //
 // The files named *.index have the leaves of one summary each, compressed and encrypted like a block. Only the process that
-// has written one can read it. A start deletes them, in release 0.4.0 too.
+// has written one can read it. A start deletes them.
 package revisions

@@ -27,8 +27,8 @@ const (
 
 // Sizes of the largest record in bytes.
 const (
-	MaxRecord      = 16 << 20 // that every release takes
-	MaxLargeRecord = 80 << 20 // that releases after 0.3.0 take: a request of 64 MiB, who wrote it, and its guards
+	MaxRecord      = 16 << 20 // below feature.LargeRecords
+	MaxLargeRecord = 80 << 20 // from that level on: a request of 64 MiB, who wrote it, and its guards
 )
 
 var errDamaged = errors.New("batch of records is cut off or damaged")

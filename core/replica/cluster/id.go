@@ -15,8 +15,8 @@ type ID uint64
 // String gives the id as logs and commands print it.
 func (id ID) String() string { return fmt.Sprintf("%016x", uint64(id)) }
 
-// NewID returns a random id for a single node, and the hash of a list of several members. Releases up to 0.3.0 take that
-// hash as the id of a new cluster; later ones agree on a RandomID.
+// NewID returns a random id for a single node, and the hash of a list of several members. The founders of a cluster agree
+// on a RandomID that fits that hash.
 func NewID(members []Member) ID {
 	if len(members) < 2 {
 		var random [8]byte
@@ -31,8 +31,8 @@ func NewID(members []Member) ID {
 }
 
 // The id of a cluster that several members found has 40 random bits, followed by the last 24 bits of the hash of their list.
-// So every member can tell the first list from a wrong one, also a member that has joined later. If a founder has a release
-// up to 0.3.0, the id is the whole hash.
+// So every member can tell the first list from a wrong one, also a member that has joined later. A stored id can also be
+// the whole hash.
 const listBits ID = 1<<24 - 1
 
 // RandomID returns an id for a new cluster whose member list has the given hash.
@@ -45,7 +45,7 @@ func (id ID) WithList(list ID) ID { return id&^listBits | list&listBits }
 func (id ID) Fits(list ID) bool { return id != 0 && id&listBits == list&listBits }
 
 // RestoredID returns the id of a restored folder. Members that restore the same backup, named by its checksum, compute the
-// same id. Releases up to 0.4.0 keep it as the id of the cluster; later ones agree on a RandomID at their first start.
+// same id. They agree on a RandomID at their first start. A stored cluster can also have kept this id.
 func RestoredID(members []Member, backup string) ID {
 	if len(members) < 2 {
 		return NewID(members)

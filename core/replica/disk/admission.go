@@ -6,7 +6,7 @@ import "errors"
 // a voter, and so does the node itself while it has copied only the beginning of the log. Together they could elect a leader
 // that lacks committed entries. So the node supports no candidate, not even itself, whose log ends before its admission.
 
-// Keys in the meta store for the position of the admission. Releases up to 0.3.0 ignore them.
+// Keys in the meta store for the position of the admission.
 var keyAdmittedTerm, keyAdmittedIndex = []byte("GroveAdmittedTerm"), []byte("GroveAdmittedIndex")
 
 // SetAdmitted notes that the leader of a term has admitted this node with the member list of an index.

@@ -72,7 +72,7 @@ func (c *checker) load() (err error) {
 		return err
 	}
 	marked, markErr := readNumber(c.meta, keyMarked)
-	if marked != 0 { // only a release that writes the note writes that key
+	if marked != 0 { // a folder with that key has had the note
 		c.endDamage = err
 	}
 	atStop, err := c.meta.GetStable(keyEndAtStop)

@@ -19,5 +19,5 @@
 // Raft's main goroutine appends entries, its snapshot goroutine deletes old ones, and a goroutine of raft-wal makes the
 // next log file. A lock in raft-wal lets one of them write at a time. Any goroutine may read.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 package disk

@@ -45,8 +45,7 @@ func decodePosition(value []byte) position {
 	return position{binary.LittleEndian.Uint64(value), binary.LittleEndian.Uint64(value[8:])}
 }
 
-// logEnd says that a log file has an entry. That stays true while the file exists, also if an earlier release runs
-// meanwhile: raft-wal only appends to a file.
+// logEnd says that a log file has an entry. That stays true while the file exists: raft-wal only appends to a file.
 type logEnd struct {
 	position
 	file uint64 // see fileNumber; 0: nothing is known

@@ -17,7 +17,7 @@ import (
 // nodeName is the file with the name of the node to which a data folder belongs. Package core writes it.
 const nodeName = "node.id"
 
-// labels guards the files cluster.id and node.id. People and earlier releases read them, so they have no checksum. The meta
+// labels guards the files cluster.id and node.id. People read them, so they have no checksum. The meta
 // store has their content instead.
 type labels struct {
 	dir      string

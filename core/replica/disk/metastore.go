@@ -25,14 +25,13 @@ import (
 // The term, the vote and the list of log files exist only on this node, so no other member can repair them. They are in two
 // files, and each has a checksum:
 //
-//   - raft-wal's bolt database, which every release reads and writes. Bolt has no checksum for its data, and returns to the
+//   - raft-wal's bolt database. Bolt has no checksum for its data, and returns to the
 //     transaction before the last if the head of the last one is damaged;
-//   - a copy, which is written after it: a record (files.go) with a metaContent as JSON. Earlier releases leave it
-//     outdated.
+//   - a copy, which is written after it: a record (files.go) with a metaContent as JSON. It can be outdated.
 const metaCopyName = "wal-meta.copy"
 
 // keySum is in bolt's bucket of the list. Its value is the generation, the transaction that wrote it, and metaContent.sum,
-// 8 bytes each, little endian. After a later transaction, which only an earlier release makes, the sum does not apply.
+// 8 bytes each, little endian. After a later transaction that has not written this key, the sum does not apply.
 var keySum = []byte("GroveSum")
 
 // maxMetaValue is far above the length of any key or value. Damage can make bolt return gigabytes.
@@ -60,8 +59,8 @@ func (c *metaContent) sum() []byte {
 // foundMeta is the outcome of readMeta.
 type foundMeta struct {
 	metaContent
-	inOrder  bool  // both files are as this release has left them
-	fromCopy bool  // the database is damaged, and nothing says whether an earlier release has changed it since the copy
+	inOrder  bool  // both files agree, and have their checksums
+	fromCopy bool  // the database is damaged, and nothing says whether it has changed since the copy
 	damage   error // of the file that was not used; nil: none
 }
 

@@ -193,7 +193,7 @@ const (
 	tmpSuffix   = ".tmp"
 )
 
-// snapshotMeta is the content of meta.json. Earlier releases ignore the fields after CRC, and do not write them.
+// snapshotMeta is the content of meta.json. A file can lack the fields after CRC.
 type snapshotMeta struct {
 	raft.SnapshotMeta
 	CRC []byte // CRC-64 of state.bin

@@ -142,7 +142,7 @@ func (s *snapshotStore) remove(id string) error {
 	return err
 }
 
-// addChecksum rewrites the metadata of a snapshot of an earlier release.
+// addChecksum rewrites the metadata of a snapshot that has no checksum.
 func (s *snapshotStore) addChecksum(l listed) error {
 	text, err := l.meta.encode()
 	if err != nil {

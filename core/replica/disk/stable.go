@@ -12,12 +12,11 @@ import (
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
-// Keys in the meta store, beside those of raft. Data folders of every release have them: they do not change.
+// Keys in the meta store, beside those of raft. Stored data folders have them, so they do not change.
 var (
 	keyCluster     = []byte("GroveCluster")   // id of the cluster to which the log belongs
 	keyRestored    = []byte("GrovePlanted")   // of a restored cluster: the id that its members would have had as a new cluster
 	keyFilled      = []byte("GroveFilled")    // see noteFilled
-	keyEmptied     = []byte("GroveEmptied")   // 1 while the log is empty although it held entries: only release 6535163 reads it
 	keyNoVote      = []byte("GroveVoteFloor") // see RefuseVotes
 	keyVotePending = []byte("GroveVoteOwed")  // see SetVotePending
 	keyVote        = []byte("GroveVote")      // see storeVote
@@ -138,23 +137,15 @@ func (s *Store) noteFilled(last uint64) error {
 	newest := &files[len(files)-1]
 	if number := fileNumber(newest); newest.BaseIndex <= last && number != s.filled {
 		s.filled = number
-		return errors.Join(s.setNumber(keyFilled, number), s.clearEmptied())
+		return s.setNumber(keyFilled, number)
 	}
 	return nil
-}
-
-// clearEmptied keeps the older note right, so that a node can go back to the release that reads it.
-func (s *Store) clearEmptied() error {
-	if emptied, err := s.number(keyEmptied); emptied == 0 || err != nil {
-		return err
-	}
-	return s.setNumber(keyEmptied, 0)
 }
 
 // fileNumber is how keyFilled names a log file. 0 means none, and raft-wal counts files from 0.
 func fileNumber(info *types.SegmentInfo) uint64 { return info.ID + 1 }
 
-// Keys in the meta store. Earlier releases ignore them.
+// Keys in the meta store.
 var (
 	keyMemberList   = []byte("GroveMemberList")   // see MemberList
 	keyNewAddresses = []byte("GroveNewAddresses") // see MemberList
@@ -184,7 +175,7 @@ func (s *Store) SetMemberList(list cluster.ID, pending bool) error {
 	return s.setNumber(keyMemberList, uint64(list))
 }
 
-// keyRetired is the key of Retired in the meta store. Earlier releases ignore it.
+// keyRetired is the key of Retired in the meta store.
 var keyRetired = []byte("GroveRetired")
 
 // Retired lists the clusters that rescues have retired, oldest first. Each id has 8 bytes, big endian. The meta store and

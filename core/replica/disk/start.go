@@ -65,8 +65,8 @@ func (s *start) read() (err error) {
 	return s.lost.load(s.meta)
 }
 
-// checkCopy refuses to repair the meta store from its copy if an earlier release has written to the log since. The copy
-// may lack its votes then.
+// checkCopy refuses to repair the meta store from its copy if the log has got entries without checksums since. Their
+// writer has kept no copy, so the copy may lack its votes.
 func (s *start) checkCopy() error {
 	if s.metaFiles == nil || !s.metaFiles.fromCopy {
 		return nil
@@ -294,7 +294,7 @@ type survey struct {
 	had    position // the node had entries up to here. The index is unknownIndex if only the term is known
 	loss   error    // why it no longer has all of them; nil: it has
 
-	unchecked map[uint64][entrysum.Size]byte // for the entries of earlier releases, which have no checksum of their own
+	unchecked map[uint64][entrysum.Size]byte // for the entries that have no checksum of their own
 }
 
 // unknownIndex stands for the end of a log that may have had any entry of its term.

@@ -21,7 +21,7 @@ func (s *Store) keepAcknowledged(last uint64) (to uint64, err error) {
 		return 0, err
 	}
 	if len(list) == 0 {
-		return last, s.setNumber(keyEmptied, 1)
+		return last, nil
 	}
 	end := list[0].last
 	if end.index < last {
@@ -36,7 +36,7 @@ func (s *Store) keepAcknowledged(last uint64) (to uint64, err error) {
 		}
 		s.dropped.set(end.index+1, last)
 	}
-	return last, errors.Join(s.meta.SetStable(keyEmptiedAt, end.encode()), s.setNumber(keyEmptied, 1))
+	return last, s.meta.SetStable(keyEmptiedAt, end.encode())
 }
 
 // DeleteRange implements raft.LogStore.

@@ -13,11 +13,9 @@ import (
 // So the store keeps the term until raft names the candidate, and then writes one value with both, under the key GroveVote.
 // Delete this file when raft stores both in one write.
 //
-// Release 6535163 knows only raft's two keys. The store writes them when it is closed, so that a node can go back to that
-// release; in an election on a slow disk they would double the time.
-// When they have a newer term than the vote, that release wrote them, and the candidate may belong to an older term: the
-// node votes in no term up to that one. That can cost a candidate one election, and not more, because every later election
-// has a newer term.
+// A data folder can also have a vote under raft's own two keys. When they have a newer term than GroveVote, the candidate
+// may belong to an older term: the node votes in no term up to that one. That can cost a candidate one election, and not
+// more, because every later election has a newer term.
 
 var keyLastVoteCandidate = []byte("LastVoteCand") // raft's
 
@@ -25,7 +23,6 @@ var keyLastVoteCandidate = []byte("LastVoteCand") // raft's
 type vote struct {
 	term      uint64
 	candidate []byte
-	isNew     bool // raft's own keys lack it
 }
 
 // readVote is called when the store is opened.
@@ -65,19 +62,12 @@ func (s *Store) setVoteTerm(term uint64) error {
 
 // storeVote stores for whom this node votes, and in which term.
 func (s *Store) storeVote(candidate []byte) error {
-	next := vote{term: s.voteTerm, candidate: candidate, isNew: true}
+	next := vote{term: s.voteTerm, candidate: candidate}
 	if err := s.WAL.Set(keyVote, append(binary.LittleEndian.AppendUint64(nil, next.term), candidate...)); err != nil {
 		return err
 	}
 	s.vote = next
 	return nil
-}
-
-// storeVoteForFirstRelease writes the last vote under raft's own keys. No later release needs them, so it ignores errors.
-func (s *Store) storeVoteForFirstRelease() {
-	if s.vote.isNew && s.WAL.SetUint64(keyLastVoteTerm, s.vote.term) == nil {
-		_ = s.WAL.Set(keyLastVoteCandidate, s.vote.candidate)
-	}
 }
 
 // Set implements raft.StableStore.

@@ -115,19 +115,3 @@ func TestVoteThatTheFirstReleaseHalfStoredIsNotGranted(t *testing.T) {
 		t.Errorf("the last vote is for %s, want %s", got, want)
 	}
 }
-
-// A node goes back to release 6535163, which reads raft's own keys.
-func TestFirstReleaseFindsTheVote(t *testing.T) {
-	cfg := Config{Dir: t.TempDir(), FileSystem: disktest.New()}
-	s := mustOpen(t, cfg)
-	if err := errors.Join(voteFor(s, 6, "n2"), s.Close()); err != nil {
-		t.Fatal(err)
-	}
-	s = mustOpen(t, cfg)
-	defer s.Close()
-	term, err := s.WAL.GetUint64([]byte("LastVoteTerm"))
-	candidate, err2 := s.WAL.Get([]byte("LastVoteCand"))
-	if err := errors.Join(err, err2); err != nil || term != 6 || string(candidate) != "n2" {
-		t.Errorf("it finds %q in term %d, %v, want n2 in term 6", candidate, term, err)
-	}
-}

@@ -76,7 +76,7 @@ func (a answers) proposal(self string, list, proposed cluster.ID) cluster.ID {
 		return decided[0].id
 	case a[0].member < self:
 		return a[0].id
-	case proposed == list: // the member of an earlier release that needed it is gone
+	case proposed == list: // the member that had stored this id is gone
 		return cluster.RandomID(list)
 	}
 	return cmp.Or(proposed, cluster.RandomID(list))

@@ -143,8 +143,7 @@ func explainOtherCluster(err error) error {
 	return err
 }
 
-// noteFirstList notes the configured list, so that release 0.3.0 still accepts it when the members have changed. That
-// release does not find the list in a random id.
+// noteFirstList notes the configured list, so that a later start still accepts it when the members have changed.
 func (j *joiner) noteFirstList() error {
 	if list := listID(j.Members); list != j.Port.Cluster() {
 		return j.Store.SetMemberList(list, false)

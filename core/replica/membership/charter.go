@@ -7,7 +7,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
-// keyCharter is the key in the meta store for the charter. Earlier releases ignore it.
+// keyCharter is the key in the meta store for the charter.
 var keyCharter = []byte("GroveCharter")
 
 // charter says which restored folders have founded a cluster; see restored.go. On disk and in the reply to

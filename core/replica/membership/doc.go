@@ -38,5 +38,5 @@
 // The joiner or the pod, the address book and the watch each have a goroutine from [Node.Start] until [Node.Stop] at the
 // latest.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 package membership

@@ -54,13 +54,13 @@ func (n *Node) CheckFloor(ctx context.Context) error {
 }
 
 // keyFounding is the key in the meta store for the founding level. Its value is the id of the cluster with the level in
-// place of the last byte, so what a crash leaves behind does not count for another cluster. Earlier releases ignore it.
+// place of the last byte, so what a crash leaves behind does not count for another cluster.
 var keyFounding = []byte("GroveFounding")
 
 const levelBits = 0xFF
 
 // FoundingLevel returns the lowest feature level of the members that founded the cluster. It returns 0 unless this node was
-// one of them, and had a release after 0.3.0 then.
+// one of them, and has stored keyFounding.
 func (n *Node) FoundingLevel() uint64 {
 	if n.joiner.hasFounded(n.Cluster()) {
 		return n.joiner.founding.Load() & levelBits

@@ -15,7 +15,7 @@ import (
 // This file is the leader's part of a change of addresses; addresses.go is that of the member.
 //
 // Raft changes one member at a time, and refuses a list that has an address twice. So in a swap the first member gets its
-// new address with a zero before the port, as in 10.0.0.2:02888. Raft takes that for another address, and every release can
+// new address with a zero before the port, as in 10.0.0.2:02888. Raft takes that for another address, and every member can
 // connect to it. The leader removes the zero when the other member has moved.
 
 // oldAddressTimeout is how long the leader waits for an answer at the old address of a member.

@@ -37,7 +37,7 @@ const (
 	ackSize     = 3*8 + 1
 )
 
-// Followers up to release 0.7.0 also set the flag 2, to allow a delay of commit notices. This leader ignores it.
+// The flags of an ack. A leader ignores all others.
 const (
 	ackStored   = 1 // the entries are on the follower's disk
 	ackExtended = 4 // the follower knows the flags of a message; the leader sets none before it has read this

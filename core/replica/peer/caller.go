@@ -12,7 +12,7 @@ import (
 )
 
 // A leader sends heartbeats to each member by its name, and a candidate asks each voter by its name. So a node without data
-// can learn its cluster from them. Their greeting lacks their address, but in every release each message of raft has it. The
+// can learn its cluster from them. Their greeting lacks their address, but each message of raft has it. The
 // port reads the first message, gives it no reply, and closes the connection. Raft on this node sees nothing.
 
 // maxFirstMessage is enough for a heartbeat, and for a request for a vote.

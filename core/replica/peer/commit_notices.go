@@ -50,9 +50,6 @@ func isAnnounced(req *raft.AppendEntriesRequest) bool {
 	return isNotice(req) || hasMark(req, earlyMark)
 }
 
-// streamsMark is the content of the field Addr in the reply to a notice; see answerNotice.
-const streamsMark = "append streams"
-
 func markEarly(header raft.AppendEntriesRequest) raft.AppendEntriesRequest {
 	return *mark(&header, earlyMark)
 }

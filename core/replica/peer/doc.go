@@ -30,7 +30,7 @@
 // Each file named workaround_* makes up for one shortcoming of raft. It says what goes wrong without it, and when it can be
 // deleted.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 //
 // # Goroutines
 //

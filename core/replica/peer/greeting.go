@@ -102,7 +102,7 @@ func (p *Port) warnOtherCluster(conn net.Conn, id cluster.ID) {
 // replies of that one twice. So a connection between members begins with a greeting that names its sender and its receiver,
 // and the sender waits until the receiver has accepted it.
 //
-// The greeting has the form of a request, which every release answers without a warning:
+// The greeting has the form of a request, which every node answers without a warning:
 //
 //	request  RequestHasData; After is namingMark plus the kind of the connection; the id is that of the receiver, and the
 //	         address is the id of the sender
@@ -128,10 +128,10 @@ type refusalError struct{ reply Reply }
 
 func (e *refusalError) Error() string { return "it refused the connection: " + e.reply.Text }
 
-// wrongMemberText matches the refusal of a greeting that names another member. The first release leaves out the word node.
-var wrongMemberText = regexp.MustCompile(`^this (?:node )?is (.*?), and not `)
+// wrongMemberText matches the refusal of a greeting that names another member.
+var wrongMemberText = regexp.MustCompile(`^this node is (.*?), and not `)
 
-// otherClusterText begins the refusal of a node of another cluster in every release.
+// otherClusterText begins the refusal of a node of another cluster.
 const otherClusterText = "this is cluster "
 
 // unknownKindText is the refusal of a kind of connection that a later release has added.
@@ -233,7 +233,7 @@ func (p *Port) warnWrongMember(err error) {
 
 var errRetired = errors.New("this member is retired, and connects to no other member")
 
-// retiredAdvice is the next step when a member of a retired cluster connects. An earlier release never retires.
+// retiredAdvice is the next step when a member of a retired cluster connects.
 const retiredAdvice = "Its cluster is retired, because a rescue has replaced it. If this warning lasts, that server may still serve " +
 	"old data: stop it"
 

@@ -12,8 +12,7 @@ import (
 //
 // Without this file a follower can apply a write that was never committed. Delete it when raft follows the paper.
 
-// limitCommit lowers the commit index of a message to its last entry. The receiver calls it because the leader may have an
-// earlier release, and the sender because the follower may.
+// limitCommit lowers the commit index of a message to its last entry. Both the sender and the receiver call it.
 func limitCommit(req *raft.AppendEntriesRequest) {
 	if !planted.Is("commit-to-own-end") {
 		req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))

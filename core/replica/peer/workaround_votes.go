@@ -12,7 +12,7 @@ import "github.com/hashicorp/raft"
 
 // RequestVote implements raft.Transport. The request has no id, as in older versions of raft's protocol.
 //
-// A voter of an earlier release tells candidates apart by their addresses alone, and two members may have had the same one
+// Raft tells candidates apart by their addresses alone, and two members may have had the same one
 // within a term. So the address has the id of the candidate behind it.
 func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	anonymous := *req

@@ -2,5 +2,5 @@
 // libraries repeat their warnings several times a second while a node is down, and report as information what only a
 // developer needs.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 package raftlog

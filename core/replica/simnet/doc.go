@@ -4,5 +4,5 @@
 //
 // A connection ends when either side has closed it and its data has arrived; Network.Wait waits for all of them.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 package simnet

@@ -87,7 +87,7 @@ func isPrivateAndInUse(ctx context.Context, c *Caller, id int64, paths []string)
 }
 
 // keeps asks the cluster whether a lease is the caller's, and the keys that it may not write are those of teams that have
-// joined the lease. An older server refuses the question.
+// joined the lease.
 func (l leaseReader) keeps(ctx context.Context, c *Caller, id int64) bool {
 	if c.refusal != nil {
 		return false

@@ -36,7 +36,7 @@ func (g *Guard) checkOpenRenewal(ctx context.Context, id int64, denial error) er
 	switch {
 	case slices.Contains(lease.ACL, OpenRenewal), missing && root.Copy.UpTo != 0:
 		return nil
-	case err == nil, missing, errors.Is(err, sdk.CodeNoAuth): // the last for a frontend with the grant of release 0.5.0
+	case err == nil, missing, errors.Is(err, sdk.CodeNoAuth): // the last if the frontend's grant hides the leases
 		return denial
 	}
 	return store.Failure(err)

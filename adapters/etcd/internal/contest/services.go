@@ -58,7 +58,7 @@ func (l Locks) Unlock(ctx context.Context, r *v3lockpb.UnlockRequest) (*v3lockpb
 	return &v3lockpb.UnlockResponse{Header: deleted.GetHeader()}, nil
 }
 
-// holdOf returns the key that an Unlock means. NAME/LEASE also means a key that 0.5.0 has created for the lease.
+// holdOf returns the key that an Unlock means. NAME/LEASE also means a key NAME/LEASE-hold-… from below feature level 6.
 func (l Locks) holdOf(ctx context.Context, key string) (place, error) {
 	if key == "" {
 		return place{}, rpctypes.ErrGRPCEmptyKey

@@ -94,5 +94,5 @@ func (s *Service) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.
 	if _, err := s.awaitEnd(ctx, pb.AlarmType_NOSPACE); err != nil {
 		return nil, err
 	}
-	return &pb.DefragmentResponse{Header: s.header()}, nil // etcd's has no header, but programs for 0.4.0 may read it
+	return &pb.DefragmentResponse{Header: s.header()}, nil
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 )
 
-// oweGapForOverlap gives the shared stream a gap if readers may bring numbers to it from a removed stream of release 0.5.0.
-// Both streams begin at 1, so the publisher cannot tell those readers from the others.
+// oweGapForOverlap gives the shared stream a gap if readers may bring numbers to it from a removed stream. If both
+// streams begin at 1, the publisher cannot tell those readers from the others.
 func (s *reconciler) oweGapForOverlap(ctx context.Context, account *embedded.StreamAccount) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout/2) // the deletion needs the rest
 	defer cancel()

@@ -15,7 +15,7 @@ import (
 )
 
 // readySubject is the subject in a stream account on which its feeder says whether it has caught up. The answer is "true",
-// or else a percentage. Releases up to 0.8.0 answer "false" in its place.
+// or else a percentage.
 const readySubject = "_GROVE_INBOX.home.ready"
 
 const complete = 100 // the percentage of a stream that has caught up
@@ -66,7 +66,7 @@ func Filled(ctx context.Context, s *embedded.Server, account *embedded.StreamAcc
 	if string(answer.Data) == "true" {
 		return complete
 	}
-	percent, _ := strconv.Atoi(string(answer.Data)) // 0 for "false"
+	percent, _ := strconv.Atoi(string(answer.Data)) // 0 for any other text
 	return percent
 }
 

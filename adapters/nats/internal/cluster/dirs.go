@@ -50,8 +50,8 @@ func (d dirs) setFounding(on bool) (err error) {
 	return durable.SyncDir(string(d))
 }
 
-// dropUnfounded removes what an attempt to found the NATS cluster has left, also one of releases up to 0.3.0. Such a server
-// would wait for the same votes for ever.
+// dropUnfounded removes what an attempt to found the NATS cluster has left, also its directories forming and moved. Such
+// a server would wait for the same votes for ever.
 func (d dirs) dropUnfounded() error {
 	if _, err := os.Stat(d.founding()); err == nil {
 		if err := os.RemoveAll(d.clustered()); err != nil {

@@ -11,8 +11,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 )
 
-// fenceHeader makes an introduction a request to check the logins, and names all members that get it. Release 0.5.0 answers
-// without a check, but no stream can be extended beside that release.
+// fenceHeader makes an introduction a request to check the logins, and names all members that get it.
 const fenceHeader = "Grove-Fence"
 
 // Fence returns nil when this member and the connected ones have checked their logins (see package fence). They close their

@@ -55,9 +55,6 @@ func (f *formation) step(ctx context.Context, now time.Time) (join bool, err err
 		err := f.registry.setClaim(ctx, true) // without the claim, the others make a new stream if this member misses a roll call
 		return err == nil, err
 	}
-	if err := relay.MayForm(ctx, f.config.Relay); err != nil {
-		return false, err
-	}
 	if !f.claimed {
 		if err := f.registry.setClaim(ctx, true); err != nil {
 			return false, err

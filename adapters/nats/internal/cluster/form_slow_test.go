@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,15 +25,9 @@ func newRelay(t *testing.T) *relay.Relay {
 // A server with a stream stays alone until the others can join it, and tells them of its stream before that.
 func TestServerWithAStreamWaitsForOthers(t *testing.T) {
 	tree, ids, now := openTree(t), []string{"n1", "n2", "n3"}, time.Now()
-	var level atomic.Int32
 	newFormation := func(self string, ids ...string) *formation {
 		r := newRelay(t)
-		r.Start(func(context.Context, string) (net.Conn, error) { return nil, errors.New("it has no routes") }, func() error {
-			if level.Load() < 2 {
-				return errors.New("the cluster has feature level 1")
-			}
-			return nil
-		})
+		r.Start(func(context.Context, string) (net.Conn, error) { return nil, errors.New("it has no routes") })
 		m := NewMember(Config{Host: asMember{tree, self, ids}, Relay: r.Setting(), Form: true, TreeDir: testDir, Log: quiet})
 		f := &formation{Member: m, ready: readiness{registry: m.registry}}
 		t.Cleanup(func() { f.ready.withdraw(t.Context()) })
@@ -47,13 +40,11 @@ func TestServerWithAStreamWaitsForOthers(t *testing.T) {
 			if join && !want {
 				t.Fatalf("%s: it joins", what)
 			}
-			return join == want && (err == nil) == (level.Load() == 2 || len(f.config.Host.(asMember).ids) == 1)
+			return join == want && err == nil
 		})
 	}
 	expect("as the only member", newFormation("n1", "n1"), 0, false)
 	n1, n2, n3 := newFormation("n1", ids...), newFormation("n2", ids...), newFormation("n3", ids...)
-	expect("with a member of release 0.1.0", n1, 0, false)
-	level.Store(2)
 	expect("before the others are ready", n1, 0, false)
 	expect("the second with a stream", n2, 0, false)
 	expect("two streams", n1, 0, false)

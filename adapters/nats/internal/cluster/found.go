@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 )
 
 // A server without data of the NATS cluster starts with its routes, and with JetStream off. When it turns JetStream on,
@@ -32,9 +30,8 @@ var (
 // outlook holds what a server knows when it decides whether to turn JetStream on.
 type outlook struct {
 	members, connected int  // both include this one
-	mayForm            bool // the feature level permits a NATS cluster
 	joined             bool // a connected server has data of the NATS cluster
-	silent             bool // a connected server does not answer, as those of earlier releases
+	silent             bool // a connected server does not answer
 	tree               *record
 	generation, zxid   int64         // of this server
 	needsOthers        bool          // the settings forbid a standalone server, or only other members have a stream
@@ -54,10 +51,6 @@ const (
 
 func (o outlook) decide() verdict {
 	switch {
-	case !o.mayForm && o.waited >= aloneTimeout:
-		return stayAlone
-	case !o.mayForm:
-		return wait
 	case o.joined:
 		return follow
 	case o.connected == o.members:
@@ -86,7 +79,6 @@ type founding struct {
 	cluster *Cluster
 	ready   readiness
 	absent  absence
-	mayForm bool
 	follows bool      // the NATS cluster exists
 	decided time.Time // when this server became ready to turn JetStream on
 }
@@ -183,11 +175,10 @@ func (f *founding) look(ctx context.Context) (o outlook, connected []string, all
 	case len(others) == 0:
 		return o, nil, nil, restart{errNewMembers}
 	}
-	f.mayForm = f.mayForm || !f.config.Form || relay.MayForm(ctx, f.config.Relay) == nil
 	connected = f.cluster.connected(others)
 	all = f.cluster.roll.call(ctx, connected)
 	o = outlook{
-		members: len(others) + 1, connected: len(connected) + 1, mayForm: f.mayForm, silent: len(all) <= len(connected),
+		members: len(others) + 1, connected: len(connected) + 1, silent: len(all) <= len(connected),
 		joined: all.any(func(p presence) bool { return p.Joined }), waited: f.waited(status), needsOthers: !f.config.Form,
 		generation: f.generation.own, zxid: status.Zxid,
 	}

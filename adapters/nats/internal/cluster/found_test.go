@@ -28,20 +28,14 @@ func TestServerDecidesWhenToTurnJetStreamOn(t *testing.T) {
 		{"three new members of five", outlook{members: 5, connected: 3, tree: founded, waited: abandonTimeout}, abandon},
 		{"two new members of five", outlook{members: 5, connected: 2, tree: founded, waited: time.Hour}, wait},
 		{"a server with data is there", outlook{members: 5, connected: 2, joined: true}, follow},
-		{"one of an earlier release is there", outlook{members: 5, connected: 2, silent: true, waited: absentTimeout}, follow},
+		{"a connected server does not answer", outlook{members: 5, connected: 2, silent: true, waited: absentTimeout}, follow},
 		{"half of the members", outlook{members: 4, connected: 2, tree: fresh, waited: absentTimeout}, wait},
 		{"no other has an embedded server", outlook{members: 3, connected: 1, tree: fresh, waited: aloneTimeout}, stayAlone},
 		{"the same after a restore", outlook{members: 3, connected: 1, tree: founded, waited: formTimeout}, stayAlone},
 		{"the first member has the stream", outlook{members: 2, connected: 1, tree: fresh, needsOthers: true, waited: time.Hour}, wait},
 	} {
-		c.is.mayForm = true
 		if got := c.is.decide(); got != c.want {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
-		}
-	}
-	for waited, want := range map[time.Duration]verdict{0: wait, aloneTimeout: stayAlone} {
-		if got := (outlook{members: 3, connected: 3, waited: waited}).decide(); got != want {
-			t.Errorf("at feature level 1, after %v: %v, want %v", waited, got, want)
 		}
 	}
 }

@@ -74,7 +74,7 @@ func TestOnlyAMajorityAtTheNewLevelAbandonsTheCluster(t *testing.T) {
 		}
 		return nil
 	}
-	r.Start(nil, nil)
+	r.Start(nil)
 	m := &Member{config: Config{Log: quiet, Relay: r.Setting()}}
 	abandons := func(answers int) bool {
 		m.abandon(t.Context(), 3, 7, make(attendance, answers))

@@ -21,7 +21,7 @@ func relayedRoute(t *testing.T, r *routes, wrap func(net.Conn) net.Conn) (server
 		t.Fatal(err)
 	}
 	link, member := net.Pipe()
-	via.Start(func(context.Context, string) (net.Conn, error) { return link, nil }, nil)
+	via.Start(func(context.Context, string) (net.Conn, error) { return link, nil })
 	t.Cleanup(func() { r.close(); _ = via.Close() })
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -27,7 +27,7 @@ import (
 
 // The keys in the metadata of a restored stream.
 const (
-	metadataOrigin = "grove.from"   // the member that has restored it; releases up to 0.3.0 store and read it
+	metadataOrigin = "grove.from"   // the member that has restored it
 	metadataMerged = "grove.merged" // the standalone streams whose consumers it has
 )
 
@@ -147,7 +147,7 @@ func (o *ownStreams) move(ctx context.Context, source jetstream.Stream, to jetst
 		return err
 	}
 	info := target.CachedInfo()
-	empty := info.State.LastSeq == 0 && own.State.LastSeq > 0 // as release 0.3.0 leaves an interrupted restore
+	empty := info.State.LastSeq == 0 && own.State.LastSeq > 0 // an interrupted restore, if the stream lacks metadataMerged
 	switch merged := strings.Fields(info.Config.Metadata[metadataMerged]); {
 	case !restore.Complete(info), len(merged) == 0 && info.Config.Metadata[metadataOrigin] == o.cluster.self && empty:
 		return errors.Join(errors.New("its restore was interrupted, and begins again"), to.DeleteStream(ctx, name))

@@ -16,7 +16,7 @@ import (
 //
 //	DIR             a member is or was awake
 //	DIR/ready/ID    ephemeral: the embedded server of this member can join; it has a stream unless the data says "empty"
-//	DIR/founders    a NATS cluster exists; releases up to 0.3.0 read the number of an attempt and the members from it
+//	DIR/founders    a NATS cluster exists
 //	DIR/streams/ID  a claim: this member has streams to move into the NATS cluster
 type registry struct {
 	host sdk.Host
@@ -79,7 +79,7 @@ func (r registry) ensureFounders(ctx context.Context, members []string, generati
 	return ignoreNoAuth(err)
 }
 
-// foundersData returns the data of the node founders, which a cluster reads that goes back to 0.3.0.
+// foundersData returns the data of the node founders: the number 1, and the members.
 func foundersData(members []string) []byte {
 	return []byte("1 " + strings.Join(slices.Sorted(slices.Values(members)), " "))
 }

@@ -17,7 +17,7 @@ import (
 // rollSubject is the subject of the roll call. No client can use it.
 const rollSubject = "_GROVE_INBOX.members.roll"
 
-// rollTimeout is how long a roll call waits for a connected server. Those of earlier releases never answer.
+// rollTimeout is how long a roll call waits for a connected server.
 const rollTimeout = time.Second
 
 // Login says when the first client logged in at a member that had no stream yet.
@@ -28,7 +28,7 @@ type Login struct {
 	Behind bool `json:"behind"` // the member did not serve, so later transactions may be older than the login
 
 	// Limit is the zxid at the member's first request for the stream, and the largest number before that. Consumers of new
-	// messages must get the changes after it. Release 0.5.0 sends none.
+	// messages must get the changes after it.
 	Limit int64 `json:"limit"`
 }
 
@@ -52,11 +52,11 @@ type presence struct {
 	Floor  int64  `json:"floor"`  // of its change log; the largest number while it does not serve
 	Login  *Login `json:"login"`  // nil unless its clients wait for the stream
 
-	Rests  bool             `json:"rests"`  // it does not need the shared stream; an awake member of release 0.5.0 always does
+	Rests  bool             `json:"rests"`  // it does not need the shared stream
 	Direct bool             `json:"direct"` // it publishes without that stream, or is about to
 	Sent   message.Position `json:"sent"`   // see Activator.Sent
 
-	Reaches []string `json:"reaches"` // the members to which its server has a route; releases up to 0.9.0 name none
+	Reaches []string `json:"reaches"` // the members to which its server has a route; the last release names none
 }
 
 // roll lets the members tell each other how far they are. It uses the routes and not the tree, which gives no session during

@@ -177,7 +177,7 @@ func (r *routes) forward(listener net.Listener, member string) {
 	}
 }
 
-// dial connects to a member, and sends the first line. Releases up to 0.9.0 refuse a line with a generation.
+// dial connects to a member, and sends the first line. The last release refuses a line with a generation.
 func (r *routes) dial(member string) (net.Conn, error) {
 	line := r.self + " " + r.password
 	if r.generation.own > 0 {

@@ -158,7 +158,7 @@ func (r *recorder) sync(ctx context.Context) (size int, err error) {
 			return 0, err
 		}
 	}
-	// The node hides only what NATS hides: members up to 0.7.0 list a private node, which stops programs that walk the tree.
+	// The node hides only what NATS hides.
 	private := status.HasAccounts || !r.IsOpen()
 	same := maps.EqualFunc(now.durables, r.saved.Consumers, func(a, b savedConsumer) bool {
 		return a.Created.Equal(b.Created) && bytes.Equal(a.Config, b.Config)

@@ -26,8 +26,8 @@ const (
 	metadataRedeclaring = "grove.redeclaring"
 )
 
-// isRecent reports whether a stream may still get the consumers of its predecessor. An older stream has run under a release
-// that saves no consumers, or has outlived a restore. Its clients may have deleted those consumers.
+// isRecent reports whether a stream may still get the consumers of its predecessor. An older stream may have run without
+// a record of its consumers, or have outlived a restore. Its clients may have deleted those consumers.
 func isRecent(info *jetstream.StreamInfo) bool { return time.Since(info.Created) < time.Hour }
 
 // redeclare creates the saved consumers that the stream lacks, and then asks for a gap and a snapshot. Those follow the

@@ -65,21 +65,14 @@ func newOrphans(s *server.Server, conn *nats.Conn, inbox string) orphans {
 }
 
 // report tells the others which consumers would go with this server, if that has changed or must be said again. It sends
-// their settings, with which a member of release 0.4.0 creates them again.
+// only the settings that needsNoPlace reads.
 func (o *orphans) report(local map[consumerName]*server.ConsumerInfo, again bool) {
 	own := []hostedConsumer{}
 	for c, info := range local {
 		if !hasOnlyCopy(o.server, c, info) {
 			continue
 		}
-		config := *info.Config
-		config.Name = c.name
-		if config.DeliverPolicy == server.DeliverNew { // new since its creation
-			config.DeliverPolicy, config.OptStartTime = server.DeliverByStartTime, &info.Created
-		}
-		if c.streamID != 0 { // no member creates it again, so the report needs no filter of a team
-			config = server.ConsumerConfig{Name: c.name, Durable: config.Durable, AckPolicy: config.AckPolicy, Replicas: config.Replicas}
-		}
+		config := server.ConsumerConfig{Name: c.name, Durable: info.Config.Durable, AckPolicy: info.Config.AckPolicy, Replicas: info.Config.Replicas}
 		own = append(own, hostedConsumer{server.CreateConsumerRequest{Stream: c.stream, Config: config}, c.streamID})
 	}
 	slices.SortFunc(own, func(a, b hostedConsumer) int {

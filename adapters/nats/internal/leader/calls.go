@@ -82,7 +82,7 @@ func (c caller) send(question string, body call, members []string) {
 	}
 }
 
-// next waits for an answer. Its From is "" if a member is not connected, or is of an earlier release.
+// next waits for an answer. Its From is "" if a member is not connected.
 func (c caller) next(ctx context.Context) (answer call, err error) {
 	msg, err := c.answers.NextMsgWithContext(ctx)
 	if errors.Is(err, nats.ErrNoResponders) {

@@ -48,8 +48,8 @@
 //
 // A full stream drops messages that a consumer has not read. The publisher finds such consumers (laggards.go), and adds a
 // gap that names them (behind.go). It saves their places in the stream for the next publisher (places.go).
-// It also drops messages itself, when their subjects take too much memory (subjects.go). The subjects that an earlier
-// release has stored are exempt (exemption.go).
+// It also drops messages itself, when their subjects take too much memory (subjects.go). The subjects that no publisher
+// has counted are exempt (exemption.go).
 //
 // # Replaced streams
 //

@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 )
 
-// Releases up to 0.5.0 do not limit the subjects, and an upgrade must not drop their messages. So the subjects that a
+// A stored stream can have more subjects than the limit, and a start must not drop its messages. So the subjects that a
 // publisher finds in a stream are exempt from the limit, unless the metadata shows that a publisher has counted them.
 
 const (
@@ -33,7 +33,7 @@ type exemption struct {
 // subjectRecord passes an exemption on to the next publisher.
 type subjectRecord struct {
 	exemption
-	ceiling uint64 // more subjects show that an earlier release has published since, as after a downgrade
+	ceiling uint64 // more subjects show that a publisher has added some without counting them
 }
 
 // subjectRecordOf returns the zero value for a stream without a record.

@@ -21,10 +21,7 @@ import (
 // A running nats-server skips a damaged message when it delivers. So a subscriber may have missed a change although the
 // repaired stream is complete, and Grove owes it a gap. The member that has found the damage notes that in the stream's
 // metadata, because another member may be the publisher.
-const (
-	metadataOwed = "grove.gap" // a random mark, until the stream has that gap
-	constantMark = "owed"      // release 0.4.0 writes this mark each time
-)
+const metadataOwed = "grove.gap" // a random mark, until the stream has that gap
 
 var errOwed = errors.New("the subscribers must be told of a gap")
 
@@ -89,7 +86,7 @@ func UntilUpdate(ctx context.Context, js jetstream.JetStream, name string, matte
 			config, err = readConfig(ctx, js, name)
 		}
 		mark := config.Metadata[metadataOwed]
-		if err == nil && (mark == constantMark || mark != "" && mark != known.Metadata[metadataOwed] || matters(config)) {
+		if err == nil && (mark != "" && mark != known.Metadata[metadataOwed] || matters(config)) {
 			cancel(errOwed)
 		}
 	})

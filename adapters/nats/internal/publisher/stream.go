@@ -107,7 +107,7 @@ func (s StreamSpec) Config(replicas int) jetstream.StreamConfig {
 	return config
 }
 
-// tuned returns the configuration with the settings that an embedded stream of an earlier release lacks.
+// tuned returns the configuration with the settings that a stored embedded stream may lack.
 func (s StreamSpec) tuned(config jetstream.StreamConfig) jetstream.StreamConfig {
 	config.AllowBatchPublish, config.Duplicates = true, duplicateWindow
 	if subjects := s.Prefix + ".>"; slices.Contains(config.Subjects, subjects) { // otherwise check refuses the stream

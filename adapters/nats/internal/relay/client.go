@@ -57,14 +57,9 @@ func Accept(ctx context.Context, setting string) (net.Conn, error) {
 	return request(ctx, routeDialer(setting), setting, requestWait)
 }
 
-// MayForm returns nil if the members may form a NATS cluster, and otherwise the reason why not.
-func MayForm(ctx context.Context, setting string) error { return ask(ctx, setting, requestForm) }
-
 // MayAbandon returns nil if the members may replace their NATS cluster, and otherwise the reason why not.
-func MayAbandon(ctx context.Context, setting string) error { return ask(ctx, setting, requestAbandon) }
-
-func ask(ctx context.Context, setting, question string) error {
-	conn, err := request(ctx, DialTCP, setting, question)
+func MayAbandon(ctx context.Context, setting string) error {
+	conn, err := request(ctx, DialTCP, setting, requestAbandon)
 	if err == nil {
 		_ = conn.Close()
 	}

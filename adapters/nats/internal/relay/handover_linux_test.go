@@ -45,7 +45,7 @@ func openRoute(t *testing.T, handoverAfter int64) *testRoute {
 	relay, err := New()
 	noError(t, err)
 	link, member := net.Pipe()
-	relay.Start(func(context.Context, string) (net.Conn, error) { return link, nil }, nil)
+	relay.Start(func(context.Context, string) (net.Conn, error) { return link, nil })
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	noError(t, err)
 	defer listener.Close()

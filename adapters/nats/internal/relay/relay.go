@@ -47,7 +47,6 @@ const (
 
 	requestDial    = "dial "
 	requestWait    = "wait"
-	requestForm    = "form"
 	requestAbandon = "abandon"
 	answerReady    = "ready"
 )
@@ -75,9 +74,9 @@ func NewOn(listener net.Listener) *Relay {
 func (r *Relay) Setting() string { return r.listener.Addr().String() + " " + r.secret }
 
 // Start accepts the adapter's connections until Close. The function link connects to another member, which passes its end of
-// the connection to Serve. The function mayForm returns why the members cannot form a NATS cluster yet, or nil.
-func (r *Relay) Start(link func(ctx context.Context, member string) (net.Conn, error), mayForm func() error) {
-	handle := func(conn net.Conn) { r.handle(conn, link, mayForm) }
+// the connection to Serve.
+func (r *Relay) Start(link func(ctx context.Context, member string) (net.Conn, error)) {
+	handle := func(conn net.Conn) { r.handle(conn, link) }
 	r.running.Go(func() { r.accept(r.listener, handle) })
 	address, supported := localAddress(r.secret)
 	if _, isTCP := r.listener.(*net.TCPListener); !isTCP || !supported {
@@ -147,7 +146,7 @@ func (r *Relay) Take(ctx context.Context, service string) (net.Conn, error) {
 }
 
 // handle serves one connection of the adapter.
-func (r *Relay) handle(conn net.Conn, link func(ctx context.Context, member string) (net.Conn, error), mayForm func() error) {
+func (r *Relay) handle(conn net.Conn, link func(ctx context.Context, member string) (net.Conn, error)) {
 	_ = conn.SetDeadline(time.Now().Add(Timeout)) // fails only when the connection has ended
 	line, err := ReadLine(conn)
 	r.greetings.remove(conn)
@@ -161,9 +160,9 @@ func (r *Relay) handle(conn net.Conn, link func(ctx context.Context, member stri
 		return
 	}
 	defer conn.Close()
-	if may := map[string]func() error{requestForm: mayForm, requestAbandon: r.MayAbandon}[request]; may != nil {
+	if request == requestAbandon && r.MayAbandon != nil {
 		answer := answerReady
-		if err := may(); err != nil {
+		if err := r.MayAbandon(); err != nil {
 			answer = oneLine(err)
 		}
 		_, _ = fmt.Fprintln(conn, answer) // the adapter may have gone

@@ -25,6 +25,7 @@ func TestRelayAsksForTheSecret(t *testing.T) {
 	}
 	defer relay.Close()
 	linked := make(chan string, 1)
+	relay.MayAbandon = func() error { return errors.New("not\nyet") }
 	relay.Start(func(_ context.Context, member string) (net.Conn, error) {
 		if member != "n2" {
 			return nil, errors.New(member + " is not a member")
@@ -33,11 +34,11 @@ func TestRelayAsksForTheSecret(t *testing.T) {
 		near, far := net.Pipe()
 		go func() { _, _ = fmt.Fprintln(far, "hello"); _ = far.Close() }()
 		return near, nil
-	}, func() error { return errors.New("not\nyet") })
+	})
 	address, secret, _ := strings.Cut(relay.Setting(), " ")
 	for _, test := range []struct{ line, want string }{
 		{"guess dial n2", ""}, {" dial n2", ""}, {strings.Repeat("x", 2*maxLine), ""},
-		{secret + " form", "not yet"}, {secret + " dial n9", "n9 is not a member"}, {secret + " dial n2", answerReady},
+		{secret + " abandon", "not yet"}, {secret + " dial n9", "n9 is not a member"}, {secret + " dial n2", answerReady},
 	} {
 		conn, err := net.Dial("tcp", address)
 		if err != nil {
@@ -70,7 +71,7 @@ func pipeRoute(t *testing.T, request string, link net.Conn) (r *Relay, adapter n
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		r.handle(accepted, func(context.Context, string) (net.Conn, error) { return link, nil }, nil)
+		r.handle(accepted, func(context.Context, string) (net.Conn, error) { return link, nil })
 		if request == requestWait {
 			r.Serve(link)
 		}

@@ -18,7 +18,7 @@ func TestServicesShareThePortWithStrangers(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		r := NewOn(simtest.Listen(t))
 		defer r.Close()
-		r.Start(nil, nil)
+		r.Start(nil)
 		address, secret, _ := strings.Cut(r.Setting(), " ")
 		connect := func(line string) net.Conn {
 			conn := simtest.Dial(t, address)

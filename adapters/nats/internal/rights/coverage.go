@@ -20,7 +20,7 @@ const (
 
 // coverage says for which nodes a stream lacks no change. A stream without it gets a whole snapshot after each gap.
 type coverage struct {
-	Version string `json:"version"` // an earlier release that stores another Version invalidates the coverage
+	Version string `json:"version"` // the coverage is invalid if the stream has another Version
 	Basis   string `json:"basis"`   // what decides, apart from paths, which changes the stream may read
 	Now     scope  `json:"now"`
 

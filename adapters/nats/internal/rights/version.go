@@ -7,7 +7,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A stream's metadata has its version under one of these keys. Release 0.5.0 reads and writes them too.
+// A stream's metadata has its version under one of these keys.
 const (
 	metadataFitted = "grove.fitted" // the zxid and the digest
 	metadataReach  = "grove.reach"  // the digest of a version without a zxid

@@ -174,7 +174,6 @@ func (a asset) subject() subject {
 }
 
 // removeEmptyAccounts deletes the directories of the stream accounts that have no stream. A server would open each of them.
-// Releases up to 0.8.0 leave one for each stream that has ended.
 func removeEmptyAccounts(root string) error {
 	entries, err := os.ReadDir(root)
 	for _, e := range entries {

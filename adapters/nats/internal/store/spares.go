@@ -14,8 +14,7 @@ import (
 // Some small files have no checksum, and others cannot be made again. So a server that stops leaves one file with a copy of
 // each, as it is stored: a SHA-256, and a JSON object with the contents by their paths.
 //
-// Nats-server deletes the folder of that file when it starts. So the copies are never outdated, even if an earlier release
-// has run in between.
+// Nats-server deletes the folder of that file when it starts. So the copies are never outdated.
 const sparesFile = ".snap-staging/spares"
 
 // keepSpares writes the copies for the folder of a server that has stopped.

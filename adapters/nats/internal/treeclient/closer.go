@@ -15,8 +15,8 @@ func ownACL() []sdk.ACL {
 	return []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}, {Perms: sdk.PermRead, Identity: sdk.Anyone}}
 }
 
-// closer creates the ancestors of the adapters' nodes, and gives the adapter's ACL to the nodes that an earlier release or a
-// client has created. Several adapters may run one at the same time.
+// closer creates the ancestors of the adapters' nodes, and gives the adapter's ACL to the nodes that a session without
+// its identity has created. Several adapters may run one at the same time.
 type closer struct {
 	session *Session // has the adapter's identity
 	changed int      // the nodes that it has closed or deleted

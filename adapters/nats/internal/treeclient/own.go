@@ -25,7 +25,7 @@ var errIdentityGranted = errors.New("the session has no login, and the adapter h
 // OwnHost is the host for the nodes through which the adapters coordinate. Its sessions have the adapter's identity, and
 // only that identity can change the nodes that they create. Before the first such session it closes the existing nodes.
 //
-// The Grove server refuses the identity if it is not granted, or while the cluster has members of earlier releases. The
+// The Grove server refuses the identity if it is not granted. The
 // sessions then have no login and create open nodes, and a goroutine waits for the identity until Close.
 type OwnHost struct {
 	sdk.Host
@@ -83,11 +83,6 @@ func (h *OwnHost) openWithIdentity(ctx context.Context, login sdk.Login) (sdk.Se
 	}
 	login.Identities = []sdk.Identity{identity}
 	session, err := h.Host.Open(ctx, login)
-	if errors.Is(err, sdk.CodeNoAuth) { // the cluster has opened the nodes for a member of an earlier release
-		h.mu.Lock()
-		h.closed = false
-		h.mu.Unlock()
-	}
 	if err != nil {
 		return nil, err
 	}

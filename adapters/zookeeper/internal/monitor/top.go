@@ -17,10 +17,10 @@ const maxTop = 1000
 
 // Top says what the clients of this process did during some seconds.
 type Top struct {
-	Seconds float64
-	Clients []TopClient       // those with requests, the busiest first
-	Paths   []stats.PathCount // the busiest first; nil if paths were not counted
-	Others  int64             // requests for paths beyond those that could be counted
+	Seconds float64           `json:"seconds"`
+	Clients []TopClient       `json:"clients"` // those with requests, the busiest first
+	Paths   []stats.PathCount `json:"paths"`   // the busiest first; nil if paths were not counted
+	Others  int64             `json:"others"`  // requests for paths beyond those that could be counted
 }
 
 // TopClient describes a connection.

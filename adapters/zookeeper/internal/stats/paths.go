@@ -55,8 +55,9 @@ func (t *PathTap) Count(op *sdk.Op) {
 
 // PathCount says how often clients have read and written one path.
 type PathCount struct {
-	Path          string
-	Reads, Writes int64
+	Path   string `json:"path"`
+	Reads  int64  `json:"reads"`
+	Writes int64  `json:"writes"`
 }
 
 // PathCounter counts requests by path. Its zero value is ready to use.

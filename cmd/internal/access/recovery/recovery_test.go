@@ -21,15 +21,12 @@ import (
 // cluster has no accounts, and loses the answer to its first change.
 type cluster struct {
 	serving bool
-	level   int
 	changes []access.Request
 }
 
 func (c *cluster) Status(context.Context) (sdk.Status, error) {
 	return sdk.Status{Serving: c.serving, Why: "no leader"}, nil
 }
-
-func (c *cluster) Level() int { return c.level }
 
 func (c *cluster) Access(_ context.Context, _ sdk.Operator, r access.Request) (reply access.Reply, _ error) {
 	if !r.Do.Reads() {
@@ -67,13 +64,10 @@ func TestRequestWaitsForTheClusterAndActsOnce(t *testing.T) {
 			_, err := ticket.Await(ctx)
 			return err
 		}
-		for _, why := range []string{"no leader", "feature level 4"} {
-			if err := outcome(); !errors.Is(err, ErrWaits) || !strings.Contains(err.Error(), why) || c.changes != nil {
-				t.Fatalf("got %v, want %s", err, why)
-			}
-			c.serving = true
+		if err := outcome(); !errors.Is(err, ErrWaits) || !strings.Contains(err.Error(), "no leader") || c.changes != nil {
+			t.Fatalf("got %v, want no leader", err)
 		}
-		c.level = 4
+		c.serving = true
 		if err := outcome(); err != nil {
 			t.Fatal(err)
 		}

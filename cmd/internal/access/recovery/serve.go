@@ -14,15 +14,11 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-const (
-	requestInterval = 500 * time.Millisecond
-	accountsLevel   = 4 // the feature level
-)
+const requestInterval = 500 * time.Millisecond
 
 // Cluster is the part of core.Node that Serve uses.
 type Cluster interface {
 	Status(ctx context.Context) (sdk.Status, error)
-	Level() int
 	Access(ctx context.Context, by sdk.Operator, request access.Request) (access.Reply, error)
 }
 
@@ -74,8 +70,6 @@ func (s *server) obstacle(ctx context.Context) string {
 		return err.Error()
 	case !status.Serving:
 		return "the server does not serve: " + status.Why
-	case s.cluster.Level() < accountsLevel:
-		return "accounts need feature level 4, which a user of auth.super turns on with 'grove member upgrade'"
 	}
 	return ""
 }

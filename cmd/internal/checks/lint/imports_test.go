@@ -66,7 +66,7 @@ var rules = []rule{
 	},
 	{rooms: []string{"core/internal/accounts"}, ours: []string{"sdk", "sdk/access", "core/history", "core/tree", "core/internal/feature"}, never: impure},
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/histogram", "core/internal/leap", "core/internal/planted", "core/internal/probe", "core/internal/question",
-		"core/internal/bulk", "core/internal/sleep", "core/internal/timescale", "core/internal/varint", "core/replica/...", "sdk/durable"}, others: everything},
+		"core/internal/bulk", "core/internal/feature", "core/internal/sleep", "core/internal/timescale", "core/internal/varint", "core/replica/...", "sdk/durable"}, others: everything},
 	{rooms: []string{"core/internal/native/..."}, ours: []string{"sdk", "sdk/validators/...", "core/internal/native/..."}, others: everything},
 	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/access", "sdk/budget", "sdk/digest", "sdk/usage", "core/...", "sdk/wire/watchext"}, others: everything},
 

@@ -28,7 +28,7 @@ const ownUse = ", which is for Grove's own use, "
 
 // whyImportable matches the sentence that says why such a package is not internal.
 var whyImportable = regexp.MustCompile(`This package is importable only so that ` +
-	`(programs for earlier releases keep working|(adapters and commands|the client and the core) can share it)\.`)
+	`(programs for earlier releases keep working|(adapters and commands|the client and the core) can share it|[\w ]+ can use it)\.`)
 
 // A package that another module can import is public on purpose, or says that it is not.
 func TestImportablePackagesArePublicOrSaySo(t *testing.T) {

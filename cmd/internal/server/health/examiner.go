@@ -61,22 +61,16 @@ func NewExaminer(cluster Cluster, local func() doctor.Vitals, uses OwnUses) *Exa
 func (e *Examiner) Probes(ctx context.Context) []doctor.Probe { return e.examine(ctx).probes }
 
 // Findings implements http.Doctor.
-func (e *Examiner) Findings(ctx context.Context, audience http.Audience) []http.Finding {
+func (e *Examiner) Findings(ctx context.Context, audience http.Audience, who []sdk.Identity) []http.Finding {
 	recent := e.recent(ctx)
 	var probes []doctor.Probe
 	switch audience {
 	case http.Superuser:
 		probes = recent.probes
 	case http.Reader:
-		probes = e.Redact(ctx, recent.probes, nil)
+		probes = e.Redact(ctx, recent.probes, who)
 	}
 	return recent.findings(probes)
-}
-
-// FindingsFor returns the findings for an http.Reader, with the names of its own user and spaces.
-func (e *Examiner) FindingsFor(ctx context.Context, who []sdk.Identity) []http.Finding {
-	recent := e.recent(ctx)
-	return recent.findings(e.Redact(ctx, recent.probes, who))
 }
 
 // Redact returns copies of probes for a client that sees no names but those of its own user and spaces.

@@ -61,7 +61,7 @@ func localVitals() doctor.Vitals { return doctor.Vitals{Time: time.Now()} }
 func TestFindingsFitTheAudience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := NewExaminer(new(fakeCluster), localVitals, nil)
-		public, reader, super := e.Findings(t.Context(), http.Public), e.Findings(t.Context(), http.Reader), e.Findings(t.Context(), http.Superuser)
+		public, reader, super := e.Findings(t.Context(), http.Public, nil), e.Findings(t.Context(), http.Reader, nil), e.Findings(t.Context(), http.Superuser, nil)
 		if text := fmt.Sprint(public); strings.Contains(text, "n2") || !strings.Contains(text, "n1 leads") {
 			t.Error(text)
 		}
@@ -91,7 +91,7 @@ func TestManyPagesShareOneExamination(t *testing.T) {
 				pages.Go(func() { e.Vitals(gone) })
 			}
 			pages.Wait()
-			if text := fmt.Sprint(e.Findings(t.Context(), http.Reader)); cluster.surveys.Load() != round+1 || strings.Contains(text, "n2 does not tell") {
+			if text := fmt.Sprint(e.Findings(t.Context(), http.Reader, nil)); cluster.surveys.Load() != round+1 || strings.Contains(text, "n2 does not tell") {
 				t.Errorf("%d surveys in round %d: %s", cluster.surveys.Load(), round, text)
 			}
 			time.Sleep(maxAge)

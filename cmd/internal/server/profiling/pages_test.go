@@ -43,7 +43,7 @@ func TestProfilesOfTheNATSProcess(t *testing.T) {
 		ctx := networktest.Context(t)
 		relay := nats.NewRelayOn(simtest.Listen(t))
 		defer relay.Close()
-		relay.Start(nil, nil)
+		relay.Start(nil)
 		pages := Pages(relay)
 		for range 2 {
 			expect(t, pages, "nats/heap", 503, "does not answer")

@@ -30,7 +30,7 @@ type formatSpec struct {
 	size   int // limit of a document, in bytes
 }
 
-// formats lists all formats. A new format needs a feature level that no earlier release supports.
+// formats lists all formats. A new format needs a new feature level.
 var formats = []formatSpec{
 	{"", fixed(parseJSONOrYAML), maxSize},
 	{"json", fixed(named("JSON", schema.ParseJSON)), maxSize},

@@ -5,5 +5,5 @@
 //   - [MetaStore] is the file in which raft-wal keeps the list of the log's files, and raft its term and vote.
 //   - [UseMemory] keeps the real files of tests in memory, where a sync takes no time.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that other parts of Grove can use it.
 package disktest

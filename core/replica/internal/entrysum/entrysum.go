@@ -1,7 +1,7 @@
 // Package entrysum makes and checks the checksum of an entry of the log.
 //
 // The leader makes the checksum before the entry leaves it, and the entry keeps it on the network, on every disk and until
-// Apply. It is in raft.Log.Extensions, which earlier releases store and ignore: one byte for the [Form], and the CRC-32C of
+// Apply. It is in raft.Log.Extensions: one byte for the [Form], and the CRC-32C of
 // that byte, the index, term, type, time and data, 4 bytes big endian.
 package entrysum
 
@@ -52,7 +52,7 @@ func Is(e *raft.Log, form Form) bool {
 	return len(e.Extensions) == Size && Form(e.Extensions[0]) == form && [Size]byte(e.Extensions) == Of(e, form)
 }
 
-// Check returns an error if an entry has a wrong checksum. An entry of an earlier release has none.
+// Check returns an error if an entry has a wrong checksum. A stored entry can have none.
 func Check(e *raft.Log) error {
 	if len(e.Extensions) > 0 && !Is(e, Plain) {
 		return fmt.Errorf("entry %d is damaged: its checksum is wrong", e.Index)

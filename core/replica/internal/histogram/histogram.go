@@ -1,4 +1,4 @@
-// Package histogram wraps core/internal/histogram in the types that released names of the log have.
+// Package histogram counts the durations that the log reports.
 package histogram
 
 import (
