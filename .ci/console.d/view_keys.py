@@ -56,6 +56,11 @@ def lists_keys(page: Page, api: Api) -> None:
     page.picture("keys")
     page.click("More keys")
     page.sees(".progress", "123 keys")
+    page.click("many/119")
+    page.sees(".heading", "119")
+    page.browser.back()
+    page.sees(".progress", "123 keys")
+    assert page.run("return document.querySelector('.list').scrollTop") > 0
 
 
 def finds_by_prefix(page: Page, _: Api) -> None:
@@ -76,4 +81,73 @@ def finds_by_prefix(page: Page, _: Api) -> None:
     page.sees("table", "7fedcba987654321 of 3,600 s")
 
 
-CHECKS = (lists_keys, finds_by_prefix)
+def writes_keys(page: Page, api: Api) -> None:
+    """A new key replaces none, and a delete takes one key at the revision that it has shown."""
+    page.replace("[name=prefix]", "/app", Keys.ENTER)
+    page.sees(".progress", "0 keys")
+    put(api, b"/app/color", "红".encode() * 40)
+    page.click("New key")
+    page.append("dialog [name=key]", "/color")
+    page.type("dialog [name=value]", "top")
+    page.click("Create", "dialog")
+    page.sees("dialog .error", "the key /app/color exists")
+    page.replace("dialog [name=key]", "/app")
+    page.finish("Create")
+    page.sees("table", "/app\ttop")
+    page.sees("table", "红 … 120 B")
+    page.click("Delete", "table")
+    page.sees("dialog .result", "top")
+    put(api, b"/app", b"theirs")
+    page.click("Delete key", "dialog")
+    page.sees("dialog .error", "Not done: another client has made a change")
+    page.sees("dialog .result", "theirs")
+    page.picture("delete-key")
+    page.finish("Delete key")
+    page.sees(".progress", "1 key at")
+
+    put(api, b"/app", b"again")
+    page.open("/etcd/app")
+    page.click("New child")
+    page.append("dialog [name=key]", "50%")
+    page.finish("Create")
+    page.sees(".heading h1", "/etcd/app/50%25")
+    page.open("/etcd/app")
+    page.click("Delete")
+    page.sees("dialog .warning", "etcd's clients lose 3 keys")
+    page.click("Delete only this key", "dialog")
+    page.finish("Delete key")
+    left = etcd(api, "kv/range", {"key": base64.b64encode(b"/app").decode(), "range_end": base64.b64encode(b"/apq").decode()})
+    assert [base64.b64decode(one["key"]) for one in left["kvs"]] == [b"/app/50%", b"/app/color"]
+
+
+def warns_of_clients(page: Page, api: Api) -> None:
+    """The delete of etcd's root or of a lock's key says who relies on it. A copy goes over a key with keys below it."""
+    put(api, b"/jobs/7fedcba987654321", b"", 0x7FEDCBA987654321)
+    page.open("/etcd")
+    page.click("Delete")
+    page.sees("dialog .result", "This node holds etcd's keys")
+    page.sees("dialog .result", "/jobs/7fedcba987654321 belongs to a lock")
+    page.sees(".preview li", "/etcd/db/leader ephemeral")
+    page.picture("delete-etcd")
+    page.finish("Cancel")
+    page.click("Keys", "nav")
+    page.replace("[name=prefix]", "/jobs", Keys.ENTER)
+    page.sees(".progress", "1 key at")
+    page.size(390, 800)
+    page.picture("phone-keys")
+    page.size(1300, 850)
+    page.click("Delete", "table")
+    page.sees("dialog .warning", "belongs to a lock")
+    page.finish("Cancel")
+
+    for key, value in {b"/stg/db": b"new", b"/prd": b"top", b"/prd/db": b"old"}.items():
+        put(api, key, value)
+    page.open("/etcd/stg")
+    page.click("Copy")
+    page.click("Overwrite nodes that exist", "dialog")
+    page.replace("dialog [name=to]", "/etcd/prd", Keys.ENTER)
+    page.finish("Copy")
+    assert api.data("/etcd/prd/db") == "new"
+
+
+CHECKS = (lists_keys, finds_by_prefix, writes_keys, warns_of_clients)

@@ -1,6 +1,9 @@
 """Checks the view Nodes: the tree, the data, the editor, the history and the permissions."""
 
-from collections.abc import Callable
+import base64
+import json
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 
 from grove_api import SUPER, Api, acl, wait
 from page import Keys, Page
@@ -25,6 +28,21 @@ def fill(api: Api) -> None:
     api.create("/many")
     for first in range(0, MANY, 5000):
         api.send("POST", "multi", {"ops": [{"op": "create", "path": f"/many/{i:06}"} for i in range(first, first + 5000)]})
+
+
+@contextmanager
+def losing_answers(page: Page, route: str) -> Iterator[None]:
+    """Lets the writes of a route arrive, and drops their answers."""
+    script = """const route = arguments[0];
+        window.realFetch = fetch;
+        window.fetch = async (address, options) => {
+            const answer = await realFetch(address, options);
+            if (options.method === 'GET' || !address.includes(route) || options.body?.includes('dry_run')) return answer;
+            throw new TypeError('Failed to fetch');
+        };"""
+    page.run(script, f"/v1/{route}")
+    yield
+    page.run("window.fetch = realFetch")
 
 
 def browses(page: Page, api: Api) -> None:
@@ -94,9 +112,19 @@ def keeps_bytes(page: Page, api: Api) -> None:
         assert api.read("node", f"/bytes{i}")["stat"]["version"] == 0, text
     page.open("/bytes2")
     page.click("Edit")
-    page.append(EDITOR, "\nc", Keys.CONTROL, Keys.ENTER)
+    page.sees(".syntax", "Valid JSON")
+    page.type(EDITOR, Keys.CONTROL, Keys.HOME, Keys.NULL, "c\n", Keys.CONTROL, Keys.ENTER)
+    page.answer("your text is not", True)
     page.lacks(".editor")
-    assert api.data("/bytes2") == f"{texts[2]}\r\nc"
+    assert api.data("/bytes2") == '\ufeffc\r\n{\r\n\t"a" :1\r\n}'
+
+    api.create("/line", '{"host":"a: b","port":5}')
+    page.open("/line")
+    page.click("Edit")
+    page.append(EDITOR, Keys.LEFT, Keys.LEFT, Keys.BACKSPACE, "${PORT:-1} or so", Keys.CONTROL, Keys.ENTER)
+    page.answer("your text is not", True)
+    page.lacks(".editor")
+    assert api.data("/line") == '{"host":"a: b","port":${PORT:-1} or so}'
 
     page.open("/app/config")
     page.sees(".data", "db1")
@@ -157,6 +185,94 @@ def keeps_typed_text(page: Page, api: Api) -> None:
     assert not page.run(unload) and api.data("/app/evil") == EVIL and api.data("/app/sub/leaf") is None
 
 
+def tells_outcome(page: Page, api: Api) -> None:
+    """A running save locks its text, and ends with the truth, also after its form has closed."""
+    api.create("/truth", "0")
+    page.open("/truth")
+    page.click("Edit")
+    with page.holding("multi"):
+        page.replace(EDITOR, "1", Keys.CONTROL, Keys.ENTER)
+        page.sees(".syntax", "Saving")
+        assert page.count(EDITOR + ":disabled") == 1
+        page.click("Cancel")
+        page.answer("closing does not take it back", True)
+        page.click("Edit")
+        page.append(EDITOR, " and more")
+    page.sees("#notice", "Saved /truth")
+    page.click("Compare with the new data")
+    page.sees(EDITOR, "0 and more")
+    page.sees(".diff .deleted", "-1")
+    with losing_answers(page, "multi"):
+        page.click("Save")
+        page.lacks(".editor")
+    assert api.data("/truth") == "0 and more"
+
+    page.click("Edit")
+    with page.blocking("multi"):
+        page.replace(EDITOR, "late", Keys.CONTROL, Keys.ENTER)
+        page.sees(".editor .error", "Unknown whether saved")
+    api.set("/truth", "late")
+    page.lacks(".editor")
+
+    page.click("New child")
+    page.type("dialog [name=name]", "child")
+    with page.holding("multi"):
+        page.click("Create", "dialog")
+        page.sees("dialog [role=status]", "Saving")
+        assert page.count("dialog [name=name]:disabled") == 1
+        page.click("Cancel", "dialog")
+        page.answer("closing does not take it back", True)
+    page.sees("#notice", "New child of /truth: done")
+
+
+def compares_long_texts(page: Page, api: Api) -> None:
+    """Two changed lines of 3,000 are four lines, and a very long text has no coloured copy that slows the typing."""
+    lines = [f"line {i}\n" for i in range(1, 3001)]
+    api.create("/app/long", "".join(lines))
+    lines[2] = lines[2990] = "changed\n"
+    api.set("/app/long", "".join(lines))
+    page.open("/app/long")
+    page.click("Changes", ".history")
+    page.sees(".diff", "-line 2991\n")
+    assert page.count(".diff .deleted") == page.count(".diff .added") == 2
+
+    api.set("/app/long", json.dumps({f"key{i}": "x" * 30 for i in range(20_000)}))
+    page.sees(".data", "key0")
+    page.click("Edit")
+    page.type(EDITOR, Keys.RIGHT, '"new": 1,')
+    assert page.count(".code pre:empty") == 1
+    page.click("Compare")
+    page.sees(".diff .added", '"new": 1,')
+    page.picture("long")
+    page.click("Save")
+    page.lacks(".editor")
+    assert api.data("/app/long").startswith('{"new": 1, "key0"')
+    api.send("DELETE", "node?path=/app/long")
+
+
+def transfers_bytes(page: Page, api: Api) -> None:
+    """A missing node is created with its parents. Any bytes go up and down, and only onto the data of the preview."""
+    page.open("/files/tls/blob")
+    page.click("Create")
+    page.sees("dialog [name=name]", "files/tls/blob")
+    page.finish("Create")
+    data, file = bytes(range(256)) * 100, page.folder / "upload"
+    file.write_bytes(data)
+    page.click("Upload")
+    page.type("dialog [name=file]", str(file))
+    page.sees("dialog .result", "25.0 KiB replace 0 B")
+    api.set("/files/tls/blob", "theirs")
+    page.click("Save", "dialog")
+    page.sees("dialog .error", "Not saved: another client has made a change")
+    page.sees("dialog .result", "25.0 KiB replace 6 B")
+    page.finish("Save")
+    assert base64.b64decode(api.read("node", "/files/tls/blob")["data_base64"]) == data
+    page.sees(".summary", "25.0 KiB")
+    page.click("Download")
+    file = page.folder / "blob"
+    wait(lambda: file.exists() and file.read_bytes() == data, "the download has the bytes")
+
+
 def meets_other_writers(page: Page, api: Api) -> None:
     """Neither data nor an ACL is written onto a node that was deleted and created again with the same version."""
     api.create("/again", "first")
@@ -169,6 +285,9 @@ def meets_other_writers(page: Page, api: Api) -> None:
     page.click("Save")
     page.click("Compare with the new data")
     page.sees(".diff .deleted", "second")
+    page.append(EDITOR, "!")
+    page.sees(".diff .added", "mine!")
+    page.append(EDITOR, Keys.BACKSPACE)
     assert api.data("/again") == "second"
     page.click("Save")
     page.sees(".data", "mine")
@@ -251,7 +370,18 @@ def goes_back(page: Page, api: Api) -> None:
     page.click("Compare with now", ".history", -1)
     page.sees(".diff .deleted", '-  "host": "db1",')
     page.picture("history")
+    page.type("[name=from]", "1")
+    page.type("[name=to]", "0")
+    page.click("Compare versions")
+    page.sees(".diff .added", '+  "host": "db1",')
     page.click("Restore", ".history", -1)
+    page.sees("dialog .deleted", "db3")
+    api.set("/app/config", CONFIG.replace("db1", "db4"))
+    page.click("Restore", "dialog")
+    page.sees("dialog .error", "Not done: another client has made a change")
+    page.sees("dialog .deleted", "db4")
+    page.picture("restore")
+    assert "db4" in api.data("/app/config")
     page.finish("Restore")
     assert api.data("/app/config") == CONFIG
 
@@ -307,6 +437,10 @@ def fits(page: Page, _: Api) -> None:
         page.picture("phone" + selector.replace(".", "-"))
         wide = page.run("return Math.max(...['html', '.list, .node'].map(one => document.querySelector(one).scrollWidth))")
         assert wide <= 390, f"{place} is {wide} pixels wide"
+    page.size(768, 800)
+    page.picture("tablet")
+    assert page.run("const node = document.querySelector('.node'); return node.scrollWidth <= node.clientWidth")
+    page.size(390, 800, "dark")
     page.click("‹")
     page.sees("#tree", "config")
     page.size(1300, 850, "dark")
@@ -316,5 +450,5 @@ def fits(page: Page, _: Api) -> None:
 
 CHECKS = (
     browses, shows_data, keeps_bytes, keeps_typed_text, meets_other_writers, creates_again, edits_permissions, goes_back,
-    follows, fits,
+    tells_outcome, compares_long_texts, transfers_bytes, follows, fits,
 )  # fmt: skip

@@ -1,7 +1,8 @@
-"""Checks the dialogs that copy, export, import and delete a subtree."""
+"""Checks the dialogs that copy, move, revert, export, import and delete a subtree."""
 
 from grove_api import Api, acl, wait
-from page import Page
+from page import Keys, Page
+from view_nodes import losing_answers
 
 
 def copies(page: Page, api: Api) -> None:
@@ -69,11 +70,11 @@ def deletes(page: Page, api: Api) -> None:
     page.picture("delete")
     api.create("/tree/late")
     page.click("Delete 3 nodes", "dialog")
-    page.sees("dialog .error", "nothing is deleted")
+    page.sees("dialog .error", "Not done: another client has made a change")
     assert api.exists("/tree/a b/bin")
     api.set("/tree/late", "written")
     page.click("Delete 4 nodes", "dialog")
-    page.sees("dialog .error", "nothing is deleted")
+    page.sees("dialog .error", "Not done: another client has made a change")
     assert api.data("/tree/late") == "written"
     page.finish("Delete 4 nodes")
     page.sees(".node", "There is no such node.")
@@ -85,26 +86,87 @@ def deletes(page: Page, api: Api) -> None:
     page.sees(".preview", "/single")
     api.recreate("/single", "second")
     page.click("Delete 1 node", "dialog")
-    page.sees("dialog .error", "nothing is deleted")
+    page.sees("dialog .error", "Not done: another client has made a change")
     page.finish("Cancel")
     assert api.data("/single") == "second"
     page.sees(".data", "second")
 
 
-def works_below_level_3(page: Page, api: Api) -> None:
-    """A cluster that is not yet upgraded has no exact checks. The page then edits and deletes a node by its version."""
-    page.run("""window.realFetch = fetch;
-        window.fetch = async (address, options) => address.includes('/v1/multi')
-            ? Response.json({ error: 'Unimplemented', message: 'level' }, { status: 501 }) : realFetch(address, options);""")
-    page.click("Edit")
-    page.replace(".editor textarea", "third")
-    page.click("Save")
-    page.sees(".data", "third")
-    assert api.data("/single") == "third"
+def names_what_is_lost(page: Page, api: Api) -> None:
+    """A long preview begins with what is overwritten, and names all that is deleted. A held Enter confirms nothing."""
+    paths = ["/wide", *(f"/wide/{i:03}" for i in range(250)), "/wide/z", "/narrow", "/narrow/z"]
+    api.send("POST", "multi", {"ops": [{"op": "create", "path": path, "data": path * path.endswith("z")} for path in paths]})
+    api.send("PUT", "acl", {"path": "/wide/z", "acl": acl("cdrwa ip:127.0.0.1")})
+    page.open("/wide")
+    page.click("Copy")
+    page.click("Overwrite nodes that exist", "dialog")
+    page.click("Allow new readers", "dialog")
+    page.replace("dialog [name=to]", "/narrow", Keys.ENTER)
+    page.sees(".preview li", "set /narrow/z")
+    page.sees(".preview .deleted", "-/narrow/z")
+    page.sees(".preview", "and 51 more new nodes")
+    held = {"type": "keyDown", "key": "Enter", "text": "\r", "windowsVirtualKeyCode": 13, "autoRepeat": True}
+    page.browser.execute_cdp_cmd("Input.dispatchKeyEvent", held)
+    assert page.text("dialog .primary") == "Copy" and not page.text("dialog [role=status]") and not api.exists("/narrow/000")
+    with losing_answers(page, "copy"):
+        page.finish("Copy")
+    page.sees("#notice", "251 changes made")
+    assert api.data("/narrow/z") == "/wide/z" and api.entries("/narrow/z") == ["cdrwa world:anyone"]
+    page.sees(".heading", "narrow")
     page.click("Delete")
-    page.finish("Delete 1 node")
-    assert not api.exists("/single")
-    page.run("window.fetch = realFetch")
+    page.sees(".preview", "/narrow/249\n/narrow/z")
+    with losing_answers(page, "multi"):
+        page.finish("Delete 252 nodes")
+    page.sees("#notice", "Deleted 252 nodes")
+    api.send("DELETE", "node?path=/wide&recursive=true")
+
+
+def moves(page: Page, api: Api) -> None:
+    """A move takes only the nodes of its preview along."""
+    api.create("/here", "top")
+    page.open("/here")
+    page.click("Move")
+    page.replace("dialog [name=to]", "/there", Keys.ENTER)
+    page.sees(".preview li", "delete /here")
+    api.create("/here/late", "x", acl=acl("cdrwa world:anyone", "r sasl:grafana"))
+    page.click("Move", "dialog")
+    page.sees("dialog .error", "Not done: the plan has changed")
+    page.sees(".preview", "create /there/late")
+    page.picture("move")
+    page.finish("Move")
+    page.sees(".heading", "there")
+    assert not api.exists("/here") and api.entries("/there/late") == ["cdrwa world:anyone", "r sasl:grafana"]
+
+
+def reverts(page: Page, api: Api) -> None:
+    """The transactions of a subtree have their diffs, and a revert undoes one of them."""
+    api.run("history", "on", "/release")
+    api.create("/release")
+    api.create("/release/db", "old\n")
+    for i in range(20):
+        api.set("/release", str(i))
+    api.send("POST", "multi", {"ops": [{"op": "set", "path": "/release/db", "data": "new\n"}, {"op": "create", "path": "/release/x"}]})
+    page.open("/release")
+    page.click("Transactions of the subtree")
+    page.click("Earlier transactions")
+    page.sees(".transactions", "created /release/db")
+    page.click("Latest transactions")
+    page.sees(".transactions .card", "created /release/x")
+    page.click("Diff", ".transactions")
+    page.sees(".transactions .added", "+new")
+    page.picture("transactions")
+    page.size(390, 800)
+    page.run("document.querySelector('.transactions').scrollIntoView()")
+    page.picture("phone-transactions")
+    page.size(1300, 850)
+    page.click("Revert", ".transactions")
+    page.sees(".preview", "delete /release/x")
+    page.sees(".preview .added", "+old")
+    page.picture("revert")
+    with losing_answers(page, "revert"):
+        page.finish("Revert")
+    page.sees(".transactions .card", "deleted /release/x")
+    assert api.data("/release/db") == "old\n" and api.data("/release") == "19"
 
 
 def imports(page: Page, api: Api) -> None:
@@ -157,4 +219,4 @@ def asks_before_new_readers(page: Page, api: Api) -> None:
         api.run("delete", path)
 
 
-CHECKS = (copies, exports, deletes, works_below_level_3, imports, asks_before_new_readers)
+CHECKS = (copies, exports, deletes, names_what_is_lost, moves, reverts, imports, asks_before_new_readers)

@@ -1,8 +1,10 @@
 // The dialogs that write an ACL: for a node that exists, for a new child, and for a node that was deleted.
 
 import * as api from "./api.js";
+import { holds, readIfExists } from "./data.js";
 import { Dialog } from "./dialog.js";
 import { field, join, say } from "./dom.js";
+import { verified } from "./drafts.js";
 import { hidesHash, may } from "./permissions.js";
 
 const help = () => say("quiet", "Entries are written as for “grove setacl”, such as “sasl:grafana:r”, on lines or between commas. The letters are " +
@@ -56,29 +58,33 @@ export async function editPermissions(path, caller) {
     const acl = parse(dialog.field("entries").value, before);
     if (!may(caller, acl, "a") && !confirm("You could not change these permissions again. Save them anyway?")) return false;
     // The version of an ACL begins at 0 again when the node is deleted and created again.
-    const now = (await api.get("acl", { path, sync: true })).stat;
+    const isMade = async () => format((await api.get("acl", { path })).acl) === format(acl), now = (await api.get("acl", { path, sync: true })).stat;
     if (now.czxid !== stat.czxid || now.aversion !== stat.aversion) {
-      throw new Error("The node or its permissions have changed meanwhile, so nothing is saved. Open this dialog again.");
+      if (await isMade()) return; // by an earlier attempt without an answer
+      throw new Error("the node or its permissions have changed meanwhile. Open this dialog again.");
     }
-    await api.put("acl", { path, acl, version: stat.aversion });
+    await verified(api.put("acl", { path, acl, version: stat.aversion }), isMade);
   });
 }
 
-/** Lets the user create a child, which begins with the ACL of its parent. The promise has its path, or "". */
-export async function createChild(parent) {
+/** Creates a node with its missing parents. @param {string} path @param {string} data @param {object[]} [acl] @param {object[]} checks */
+async function create(path, data, acl, checks = []) {
+  if (await readIfExists(path).catch(() => null)) throw new Error(`${path} exists.`);
+  await verified(api.transact([...checks, { op: "check", path, absent: true }, { op: "put", path, data, acl }]), () => holds(path, data));
+}
+
+/** Lets the user create a node below a parent, which begins with the ACL of its parent. The promise has its path, or "". */
+export async function createChild(parent, suggested = "") {
   const { acl } = await api.get("acl", { path: parent, sync: true }), inherited = format(acl);
   let created = "";
   await new Dialog(`New child of ${parent}`, "Create", [
-    field("Name", "name", { required: true, autofocus: true }), field("Data", "data", { rows: 5 }),
+    field("Name, or a path such as prod/db", "name", { required: true, autofocus: true, value: suggested }), field("Data", "data", { rows: 5 }),
     field("Permissions, at first those of the parent", "entries", { rows: 3, value: inherited }), help(),
   ], { wide: true }).run(async (dialog) => {
     const [name, data, entries] = ["name", "data", "entries"].map((key) => dialog.field(key).value), path = join(parent, name);
-    if (name.includes("/")) throw new Error("A name cannot contain a slash.");
-    if (entries === inherited && acl.some(hidesHash)) { // only the server can copy this ACL, and a put does
-      await api.transact([{ op: "check", path: parent }, { op: "check", path, absent: true }, { op: "put", path, data }]);
-    } else {
-      await api.post("node", { path, data, acl: parse(entries, acl) });
-    }
+    // Only the server can copy an ACL with a hidden hash, or knows the nearest parent of a longer path. A put does both.
+    const inherits = entries === inherited && (acl.some(hidesHash) || name.includes("/")), own = inherits ? undefined : parse(entries, acl);
+    await create(path, data, own, [{ op: "check", path: parent }]);
     created = path;
   });
   return created;
@@ -89,7 +95,6 @@ export function createAgain(path, data, last) {
   return new Dialog(`Create ${path} again`, "Create", [
     field("Permissions, at first its last ones. Missing parents get them too", "entries", { rows: 3, value: format(last), autofocus: true }), help(),
   ], { wide: true }).run(async (dialog) => {
-    const acl = parse(dialog.field("entries").value, last);
-    await api.transact([{ op: "check", path, absent: true }, { op: "put", path, data, acl }], () => api.post("node", { path, data, acl }));
+    await create(path, data, parse(dialog.field("entries").value, last));
   });
 }

@@ -99,15 +99,11 @@ export const change = (path, name, body, login = undefined) => write("PATCH", pa
 export const put = (path, body) => write("PUT", path, {}, body);
 export const remove = (path, query) => write("DELETE", path, query);
 
-/**
- * Makes operations in one transaction. Exact checks need feature level 3: below it, transact calls otherwise. An error
- * does not number the operations, which the user has not seen.
- */
-export async function transact(ops, otherwise) {
+/** Makes operations in one transaction. An error does not number the operations, which the user has not seen. */
+export async function transact(ops) {
   try {
     return await post("multi", { ops });
   } catch (error) {
-    if (error.name === "Unimplemented" && otherwise) return otherwise();
     error.message = error.message.replace(/^ops\[\d+\]: /, "");
     throw error;
   }

@@ -1,7 +1,7 @@
 // A field for code. A transparent textarea lies on a copy of its text, which has the colours and the numbers of the lines.
 
 import { element, patch } from "./dom.js";
-import { lines } from "./json.js";
+import { lines, mostColored } from "./json.js";
 
 export class Code {
   /** isJSON(text) says whether the text gets the colours of JSON. */
@@ -22,6 +22,7 @@ export class Code {
   }
 
   draw() {
-    patch(this.copy, lines(this.value, this.isJSON(this.value)));
+    const text = this.value, plain = this.view.classList.toggle("plain", text.length > mostColored); // a copy would slow each keystroke
+    patch(this.copy, !plain && lines(text, this.isJSON(text)));
   }
 }

@@ -69,7 +69,7 @@ export function unified(diff, json = false) {
  * @param {string | Uint8Array} before @param {string | Uint8Array} after
  */
 export function difference(before, after) {
-  const [a, b] = [before, after].map((one) => (typeof one === "string" ? new TextEncoder().encode(one) : one));
+  const [a, b] = [before, after].map(encode);
   if (isSame(a, b)) return say("quiet", "The data is the same.");
   const sizes = `${bytes(b.length)} replace ${bytes(a.length)}.`, texts = [a, b].map(textOf);
   if (texts.includes(null)) return say("quiet", `The data is not text: ${sizes}`);
@@ -81,5 +81,27 @@ export function difference(before, after) {
   return place;
 }
 
-/** @param {Uint8Array} a @param {Uint8Array} b */
-export const isSame = (a, b) => a.length === b.length && a.every((byte, i) => byte === b[i]);
+const encode = (data) => (typeof data === "string" ? new TextEncoder().encode(data) : data);
+const isSame = (a, b) => a.length === b.length && a.every((byte, i) => byte === b[i]);
+
+/** Reads the data of a node or of a version, with its Stat. @param {"node" | "version"} route @param {object} query */
+export async function read(route, query) {
+  const answer = await api.get(route, query);
+  return { ...answer, bytes: bytesOf(answer) ?? new Uint8Array() };
+}
+
+/** Reports whether a node has some data now. @param {string} path @param {string | Uint8Array} data */
+export const holds = async (path, data) => isSame((await read("node", { path })).bytes, encode(data));
+
+/** Reads a node, or returns null if it is missing. @param {string} path */
+export const readIfExists = (path) => read("node", { path }).catch((error) => (error.name === "NoNode" ? null : Promise.reject(error)));
+
+/** @param {Uint8Array} data */
+export const base64Of = (data) => btoa(Array.from(data, (byte) => String.fromCharCode(byte)).join(""));
+
+/** Lets the browser save a file. @param {string} name @param {string | Uint8Array} data */
+export function download(name, data) {
+  const address = URL.createObjectURL(new Blob([data], { type: "application/octet-stream" }));
+  element("a", { href: address, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(address), 60_000);
+}

@@ -1,8 +1,12 @@
-// The history of a node, with differences and the way back.
+// The history of a node and the transactions of a subtree, with differences and the way back.
 
 import * as api from "./api.js";
-import { bytesOf, difference } from "./data.js";
-import { ago, button, bytes, element, fill, table, userNames } from "./dom.js";
+import { difference, holds, read, readIfExists, unified } from "./data.js";
+import { Dialog } from "./dialog.js";
+import { ago, badge, button, bytes, count, element, fill, nodeLink, say, table, userNames } from "./dom.js";
+import { verified } from "./drafts.js";
+import { inform } from "./notice.js";
+import { revert } from "./subtree.js";
 
 /** Returns the version before another. A version has 32 bits, and is never -1. */
 const previous = (version) => (version === 0 ? -2 : (version - 1) | 0);
@@ -20,7 +24,7 @@ export async function history(path, present, restore) {
   const compare = async (...pair) => {
     try {
       const [from, to] = pair.map((one) => one.name);
-      const both = await Promise.all(pair.map(async ({ version, number }) => bytesOf(await api.get("version", { path, version, number })) ?? new Uint8Array()));
+      const both = await Promise.all(pair.map(async ({ version, number }) => (await read("version", { path, version, number })).bytes));
       fill(shown, element("p", {}, `From version ${from} to ${to}:`), difference(...both));
       shown.scrollIntoView({ block: "nearest" });
     } catch (error) {
@@ -31,10 +35,10 @@ export async function history(path, present, restore) {
   const versions = changes.filter((change) => change.kind === "created" || change.kind === "changed");
   const end = changes.findIndex((change) => change.kind === "deleted"), isEarlier = (change) => present !== undefined && end >= 0 && changes.indexOf(change) > end;
   const nameOf = (change) => change.version + (isEarlier(change) ? " of an earlier node" : "");
+  const named = (one) => ({ version: one.version, number: one.number, name: nameOf(one) });
   const rows = changes.map((change) => {
     const data = versions.includes(change), past = data && (isEarlier(change) || change.version !== present);
     const before = change.kind === "changed" && versions[versions.indexOf(change) + 1];
-    const named = (one) => ({ version: one.version, number: one.number, name: nameOf(one) });
     return [
       ago(change.time), change.kind, data ? nameOf(change) : "", userNames(change.who).join(" ") || "–", change.from ?? "–", data ? bytes(change.size) : "",
       element("span", { class: "buttons" },
@@ -43,5 +47,53 @@ export async function history(path, present, restore) {
         past && restore && button("Restore", () => restore(named(change)))),
     ];
   });
-  return element("div", {}, table(["when", "what", "version", "who", "from", "size", ""], rows, { class: "history" }), shown);
+  const sides = ["from", "to"].map((name) => element("select", { name, "aria-label": `Compare ${name}` }, versions.map((one) => element("option", {}, nameOf(one)))));
+  sides[0].selectedIndex = versions.length - 1;
+  return element("div", {}, table(["when", "what", "version", "who", "from", "size", ""], rows, { class: "history" }),
+    versions.length > 2 && element("div", { class: "buttons" }, "From version", sides[0], "to", sides[1],
+      button("Compare versions", () => compare(...sides.map((side) => named(versions[side.selectedIndex]))))), shown);
+}
+
+/**
+ * Shows what an earlier version would change, and writes it onto the data that was shown.
+ * @param {string} path @param {{version: number, number: number, name: string}} wanted
+ */
+export function restore(path, { version, number, name }) {
+  const dialog = new Dialog(`Restore version ${name}?`, "Preview", [], { wide: true });
+  let allowed; // after the server has named new readers, the same button confirms them
+  return dialog.review(async () => {
+    const [now, old] = await Promise.all([readIfExists(path), read("version", { path, version, number })]);
+    allowed = undefined;
+    dialog.show("Restore", say("", now ? `Its data replaces that of version ${now.stat.version}:` : "The node is created again:"), difference(now?.bytes ?? "", old.bytes));
+    return { mzxid: now?.stat.mzxid ?? 0, data: old.bytes };
+  }, async ({ mzxid, data }) => {
+    const sent = api.post("rollback", { path, to: version, number, mzxid, allow_new_readers: allowed });
+    const { open, note, unprotected = [] } = await verified(sent, () => holds(path, data)).catch((error) => {
+      if (error.name !== "NewReaders") throw error;
+      allowed = true;
+      dialog.primary.textContent = "Allow new readers and restore";
+      throw new Error(error.message.split(";")[0]);
+    }) ?? {};
+    inform(["Restored.", open && `Every client can change these new nodes: ${open.join(", ")}.`, ...unprotected.map((text) => `Warning: ${text}.`),
+      note && `Note: ${note}.`].filter(Boolean).join("\n"));
+  });
+}
+
+/** Makes the list of a subtree's transactions, which a button loads. @param {string} path */
+export function transactions(path) {
+  const place = element("div", { class: "transactions" }), failed = (error) => say("error", error.message);
+  const entry = ({ zxid, time, who, changes, omitted = 0 }) => {
+    const shown = element("ul", {}, changes.map((one) => element("li", {}, `${one.kind} `, nodeLink(one.path))), omitted > 0 && element("li", {}, `and ${count(omitted, "more change")}`));
+    const line = (step) => element("li", {}, badge("quiet", step.do), " ", nodeLink(step.path), step.note && `: ${step.note}`, step.diff && unified(step.diff));
+    const show = async () => fill(shown, await api.get("transaction", { path, zxid }).then(({ steps }) => steps.map(line), failed));
+    return element("div", { class: "card" }, element("div", { class: "buttons" }, element("code", {}, `0x${zxid.toString(16)}`), ago(time), element("span", {}, userNames(who).join(" ")),
+      button("Diff", show, { class: "small" }), button("Revert", async () => await revert(path, zxid) && load(), { class: "small" })), shown);
+  };
+  const load = async (before) => fill(place, await api.get("transactions", { path, before }).then((page) => [
+    element("div", { class: "buttons" }, button("Latest transactions", () => load()), page.more && button("Earlier transactions", () => load(page.transactions[0].zxid))),
+    page.transactions.length === 0 && say("quiet", "The change log has no transaction of this subtree."), page.transactions.toReversed().map(entry),
+    page.truncated && say("quiet", "The change log has dropped the earlier transactions."), page.hidden && say("warning", "The list lacks changes of nodes that you may not read."),
+  ], (error) => [start, failed(error)]));
+  const start = element("div", { class: "buttons" }, button("Transactions of the subtree", () => load()));
+  return fill(place, start);
 }

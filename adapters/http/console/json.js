@@ -3,7 +3,7 @@
 import { element } from "./dom.js";
 
 const deepest = 100; // levels that are indented
-const mostColored = 200_000; // characters
+export const mostColored = 200_000; // characters
 
 const token = /"[^"\\]*(?:\\.[^"\\]*)*"?|[{}[\],:]|[^\s{}[\],:"]+/g;
 const opens = (part) => part === "{" || part === "[";
@@ -12,7 +12,7 @@ const closes = (part) => part === "}" || part === "]";
 /** Returns why a text is not JSON, or "". */
 export function syntaxError(text) {
   try {
-    JSON.parse(text);
+    JSON.parse(text.replace(/^\ufeff/, ""));
     return "";
   } catch (error) {
     return error.message;
@@ -45,7 +45,9 @@ export function oneLineLike(example) {
   if (!isDocument(example)) return null;
   const before = example.slice(0, example.length - example.trimStart().length), after = example.slice(example.trimEnd().length);
   const layouts = [[",", ":"], [", ", ": "], [",", ": "]].map(([comma, colon]) => (text) =>
-    before + text.match(token).map((part) => (part === "," ? comma : part === ":" ? colon : part)).join("") + after);
+    before + (isDocument(text) ? text.match(token).map((part) => (part === "," ? comma : part === ":" ? colon : part))
+      // In a text that is not JSON, only the blanks that indent adds are sure to mean nothing.
+      : text.split("\n").map((line) => line.trim().replace(/^("(?:[^"\\]|\\.)*"): /, `$1${colon}`).replace(/,$/, comma))).join("") + after);
   return layouts.find((layout) => layout(example) === example) ?? null;
 }
 

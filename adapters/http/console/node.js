@@ -2,14 +2,14 @@
 
 import { createChild, editPermissions } from "./acl.js";
 import * as api from "./api.js";
-import { bytesOf, isHuge, show, textOf } from "./data.js";
-import { ask } from "./dialog.js";
-import { ago, badge, button, bytes, count, element, fill, join, link, nodeLink, parentOf, say, table } from "./dom.js";
+import { bytesOf, download, isHuge, readIfExists, show, textOf } from "./data.js";
+import { ago, badge, button, bytes, count, element, fill, join, link, nodeLink, parentOf, patch, say, table } from "./dom.js";
 import { mayDrop } from "./drafts.js";
-import { Editor, mixesLineEnds } from "./editor.js";
-import { history } from "./history.js";
+import { Editor, mixesLineEnds, upload } from "./editor.js";
+import { history, restore, transactions } from "./history.js";
 import { Hosts } from "./hosts.js";
 import { isDocument, lines } from "./json.js";
+import { createKey, keysAt } from "./keys.js";
 import { fail, inform } from "./notice.js";
 import { askPermissions, may } from "./permissions.js";
 import { pathsOf, rulePath } from "./rulepaths.js";
@@ -38,7 +38,7 @@ export class NodeView {
 
   /** Closes the editor, unless the user wants to keep its text. It reports whether the editor is closed. */
   leave() {
-    if (!mayDrop(this.editor?.isTyped())) return false;
+    if (!mayDrop(this.editor?.isTyped(), this.editor?.saving)) return false;
     this.editor?.release();
     this.editor = null;
     return true;
@@ -48,7 +48,7 @@ export class NodeView {
   async open(path) {
     if (this.editor) return this.editor.notice();
     if (path !== this.path) {
-      Object.assign(this, { path, form: "", drawn: "" });
+      Object.assign(this, { path, form: "", drawn: "", transactions: transactions(path) });
       fill(this.view, this.heading()); // the buttons of the last node must not act on this one
     }
     const mine = ++this.opened, latest = () => mine === this.opened && !this.editor, parent = parentOf(path);
@@ -60,8 +60,9 @@ export class NodeView {
       Object.assign(this, { node, acl: own, above, letters, rules, data: bytesOf(node) });
       this.account.learn(path, own);
       this.hosts.open(path, node.stat.numChildren > 0);
-      const state = JSON.stringify([node.stat, own, above, letters, rules, this.account.caller]);
+      const state = JSON.stringify([node.stat.mzxid, own, above, letters, rules, this.account.caller]);
       if (state !== this.drawn) this.draw(); // otherwise a comparison and the selected text stay
+      this.showStat();
       this.drawn = state;
     } catch (error) {
       if (error.name === "NoNode") this.gone(path);
@@ -80,8 +81,17 @@ export class NodeView {
     }
     if (error.name === "NoAuth") return say("error", "You may not read this node. Log in as a user whom its permissions name.");
     if (error.name !== "NoNode") return say("error", error.message);
-    return element("div", {}, say("", "There is no such node."), element("h2", {}, "History"),
-      await history(this.path, undefined, (version) => this.restore(version)));
+    return element("div", {}, say("", "There is no such node."), button("Create", () => this.change(() => this.create(this.path))),
+      element("h2", {}, "History"), element("div", { class: "past" }, this.transactions, await history(this.path, undefined, (version) => this.restore(version))));
+  }
+
+  /** Lets the user create a missing node, or a child of a node that exists. Among etcd's keys it creates a key. @param {string} path */
+  async create(path) {
+    let parent = path;
+    while (!await readIfExists(parent)) parent = parentOf(parent);
+    const rest = path.slice(join(parent, "").length), { key } = await keysAt(parent, true);
+    const made = await (key === undefined ? createChild(parent, rest) : createKey(rest ? (await keysAt(path, true)).named : `${key}/`));
+    if (made) location.hash = link(made);
   }
 
   heading() {
@@ -103,30 +113,30 @@ export class NodeView {
     const action = (label, run, properties) => button(label, () => this.change(run), properties);
     this.content = element("div");
     this.past = element("div", {}, say("quiet", "…"));
+    Object.assign(this, { summary: element("p", { class: "summary" }), metadata: element("dl"), uploads: has("w") });
     this.actions = element("div", { class: "buttons" },
       has("w") && button("Edit", () => this.edit(text), { disabled: obstacle !== "", title: obstacle || "e", id: "edit" }),
-      has("c") && stat.ephemeralOwner === "0x0" && action("New child", () => createChild(path).then(goTo)),
+      has("c") && stat.ephemeralOwner === "0x0" && action("New child", () => this.create(path)),
       has("a") && action("Permissions", () => editPermissions(path, caller)),
       path !== "/" && action("Copy", () => copyTree(path).then(goTo)), action("Export", () => exportTree(path)),
+      has("d") && path !== "/" && action("Move", () => copyTree(path, true).then(goTo)),
       has("d") && path !== "/" && action("Delete", () => deleteTree(path), { class: "danger" }));
-    fill(this.view, this.heading(),
-      element("p", { class: "summary" }, `version ${stat.version}, ${bytes(stat.dataLength)}`, stat.mtime > 0 && [", changed ", ago(stat.mtime)],
-        stat.numChildren > 0 && `, ${count(stat.numChildren, "child node")}`,
-        stat.ephemeralOwner !== "0x0" && [", ephemeral of session ", element("a", { href: "#sessions" }, stat.ephemeralOwner)]),
-      this.actions, this.hosts.view, this.content, element("h2", {}, "History"), this.past, element("h2", {}, "Permissions"), this.whoCan.show(path, this.acl, caller),
-      element("h2", {}, "Rules"), this.ruleTable(), element("h2", {}, "Metadata"), this.stat());
+    fill(this.view, this.heading(), this.summary, this.actions, this.hosts.view, this.content,
+      element("h2", {}, "History"), element("div", { class: "past" }, this.past, this.transactions), element("h2", {}, "Permissions"), this.whoCan.show(path, this.acl, caller),
+      element("h2", {}, "Rules"), this.ruleTable(), element("h2", {}, "Metadata"), this.metadata);
     this.showData(this.form || (text === null ? "hex" : !huge && isDocument(text) ? "json" : "text"));
     this.showHistory(has("w"));
   }
 
   showData(form, all = false) {
-    if (this.data === null) return fill(this.content, say("quiet", "The node has no data."));
-    if (this.data.length === 0) return fill(this.content, say("quiet", "The data is empty."));
+    const uploads = this.uploads && button("Upload", () => this.change(() => upload(this.path)));
+    if (!this.data?.length) return fill(this.content, say("quiet", this.data ? "The data is empty. " : "The node has no data. ", uploads));
     const shown = show(this.data, form, all);
     const tab = (name, label) => button(label, () => { this.form = name; this.showData(name); }, { "aria-pressed": String(form === name) });
-    fill(this.content, element("div", { class: "buttons tabs" }, tab("text", "Text"), tab("json", "JSON"), tab("hex", "Hex")),
+    fill(this.content, element("div", { class: "buttons tabs" }, tab("text", "Text"), tab("json", "JSON"), tab("hex", "Hex"),
+      button("Download", () => download(this.path.split("/").at(-1) || "root", this.data)), uploads),
       element("pre", { class: shown.json ? "data numbered" : "data", tabindex: "0" }, shown.json ? lines(shown.text, true) : shown.text),
-      isHuge(this.data) ? say("quiet", "This is only the beginning. Use “grove get” for all the data.") :
+      isHuge(this.data) ? say("quiet", "This is only the beginning. Download has all the data.") :
         shown.cut && button(`Show all ${bytes(this.data.length)}`, () => this.showData(form, true)));
   }
 
@@ -142,9 +152,12 @@ export class NodeView {
       badge({ enforce: "good", off: "quiet" }[mode] ?? "warning", mode), element("code", {}, pathsOf({ paths, exclude }))]), { class: "node-rules" });
   }
 
-  stat() {
-    const times = { ctime: true, mtime: true };
-    return element("dl", {}, Object.entries(this.node.stat).map(([name, value]) => [
+  showStat() {
+    const times = { ctime: true, mtime: true }, { stat } = this.node;
+    patch(this.summary, `version ${stat.version}, ${bytes(stat.dataLength)}`, stat.mtime > 0 && [", changed ", ago(stat.mtime)],
+      stat.numChildren > 0 && `, ${count(stat.numChildren, "child node")}`,
+      stat.ephemeralOwner !== "0x0" && [", ephemeral of session ", element("a", { href: "#sessions" }, stat.ephemeralOwner)]);
+    patch(this.metadata, Object.entries(stat).map(([name, value]) => [
       element("dt", {}, name), element("dd", {}, times[name] && value ? new Date(value).toISOString() : String(value),
         meanings[name] && element("span", { class: "quiet" }, ` (${meanings[name]})`))]));
   }
@@ -160,8 +173,8 @@ export class NodeView {
   edit(text) {
     if (text === null || this.editor) return;
     if (mixesLineEnds(text)) return fail(new Error("The data mixes different ends of lines, which this editor would change. Use another program."));
-    this.editor = new Editor(this.node, text, this.acl ?? [], () => {
-      this.editor = null;
+    const editor = this.editor = new Editor(this.node, text, this.acl ?? [], () => {
+      if (this.editor === editor) this.editor = null; // a save can outlast its editor
       this.open(this.path);
     });
     this.drawn = "";
@@ -170,21 +183,7 @@ export class NodeView {
     this.editor.focus();
   }
 
-  restore({ version, number, name }) {
-    const path = this.path;
-    let allowed; // after the server has named new readers, the same button confirms them
-    return this.change(() => ask(`Restore version ${name}?`, "Restore", "Its data is written as a new version.", async (dialog) => {
-      const wanted = { path, to: version, number, allow_new_readers: allowed };
-      const { open, note, unprotected = [] } = await api.post("rollback", wanted).catch((error) => {
-        if (error.name !== "NewReaders") throw error;
-        allowed = true;
-        dialog.show("Allow new readers and restore");
-        throw new Error(error.message.split(";")[0]);
-      });
-      const notes = unprotected.map((text) => `Warning: ${text}.`);
-      if (open) notes.unshift(`Every client can change these new nodes: ${open.join(", ")}`);
-      if (note) notes.push(`Note: ${note}.`);
-      if (notes.length) inform(`Restored. ${notes.join("\n")}`);
-    }, false));
+  restore(version) {
+    return this.change(() => restore(this.path, version));
   }
 }

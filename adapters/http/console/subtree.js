@@ -1,20 +1,26 @@
-// The dialogs for a whole subtree: delete, copy, export and import. Each shows what it would do before it does it.
+// The dialogs for a whole subtree: delete, copy, move, revert, export and import. Each shows what it would do before it does it.
 
 import * as api from "./api.js";
-import { difference } from "./data.js";
+import { base64Of, difference, download, readIfExists } from "./data.js";
 import { Dialog } from "./dialog.js";
-import { badge, bytes, checkbox, count, element, field, say } from "./dom.js";
+import { badge, button, bytes, checkbox, count, element, field, say } from "./dom.js";
+import { verified } from "./drafts.js";
 import { lines } from "./json.js";
+import { deleteKey, isLock, keysAt } from "./keys.js";
 import { inform } from "./notice.js";
 
-const mostListed = 200; // lines of a preview
+const mostListed = 200; // lines of a preview that have details
 const mostDeleted = 65_536; // nodes that the server deletes in one transaction
 const mostFile = 4 << 20; // bytes of a file that the server imports
 
-/** Lists the first lines of a preview. */
-function preview(items, line) {
-  return element("ul", { class: "preview", tabindex: "0" }, items.slice(0, mostListed).map((item) => element("li", {}, line(item))),
-    items.length > mostListed && element("li", { class: "quiet" }, `and ${(items.length - mostListed).toLocaleString("en")} more`));
+/**
+ * Lists the items of a preview, the grave ones first. Beyond the first lines, it names an item in plain text if name gives one.
+ * @template T @param {T[]} items @param {(item: T) => boolean} isGrave @param {(item: T) => any} line @param {(item: T) => string | false} name
+ */
+function preview(items, isGrave, line, name) {
+  const sorted = items.toSorted((a, b) => isGrave(b) - isGrave(a)), named = sorted.slice(mostListed).map(name).filter(Boolean), rest = items.length - mostListed - named.length;
+  return element("ul", { class: "preview", tabindex: "0" }, sorted.slice(0, mostListed).map((item) => element("li", {}, line(item))),
+    named.length > 0 && element("li", { class: "rest" }, named.join("\n")), rest > 0 && element("li", { class: "quiet" }, `and ${count(rest, "more new node")}`));
 }
 
 /** Reads the paths of a subtree, those of its ephemeral nodes, and the zxid at which the reading began. */
@@ -35,42 +41,36 @@ async function survey(path) {
 }
 
 /** Shows the nodes that a delete would remove, and warns of those that clients rely on. */
-async function deletion({ paths, ephemerals, hidden }) {
+async function deletion({ paths, ephemerals, hidden }, { key, keys, more }) {
   const locks = ephemerals.size > 0 ? (await api.get("locks")).locks : [];
   const holders = new Set(locks.flatMap((lock) => lock.contenders.filter((one) => one.holds && ephemerals.has(one.node)).map((one) => one.node)));
-  const [holder] = holders, [ephemeral] = ephemerals;
-  return [preview(paths, (one) => [one, ephemerals.has(one) && [" ", badge("warning", holders.has(one) ? "holds a lock" : "ephemeral")]]),
+  for (const one of keys) if (one.lease) ephemerals.add(one.path);
+  const [holder] = holders, [ephemeral] = ephemerals, lock = keys.find(isLock);
+  const mark = (one) => (ephemerals.has(one) ? [" ", badge("warning", holders.has(one) ? "holds a lock" : "ephemeral")] : "");
+  return [(key === "" || keys.length > 0) && say("warning", key === "" && "This node holds etcd's keys. ", `etcd's clients lose ${more ? "at least " : ""}${count(keys.length, "key")}.`,
+    lock && ` ${lock.key} belongs to a lock or an election: another client can then win while the holder still works.`),
     ephemeral && say("warning", `Running clients own ${count(ephemerals.size, "ephemeral node")} here, such as ${ephemeral}.`,
       holder && ` ${holder} holds a lock: another client can then take it while the holder still works.`),
-    hidden > 0 && say("warning", `You may not read ${count(hidden, "node")} here. The list lacks what is below, which would be deleted too.`)];
+    hidden > 0 && say("warning", `You may not read ${count(hidden, "node")} here. The list lacks what is below, which would be deleted too.`),
+    preview(paths, (one) => ephemerals.has(one), (one) => [one, mark(one)], (one) => one)];
 }
 
 /** Deletes a node and all below it, if they are still as the preview has shown them. */
 export function deleteTree(path) {
   const dialog = new Dialog(`Delete ${path}?`, "Preview", [], { danger: true, wide: true });
-  let seen = null;
-  const look = async () => {
-    seen = null;
-    dialog.show("Preview", say("quiet", "Reading the nodes …"));
-    const all = await survey(path).finally(() => dialog.show("Preview"));
-    dialog.show(`Delete ${count(all.paths.length, "node")}`, await deletion(all));
-    seen = all;
-  };
-  const done = dialog.run(async () => {
-    if (!seen) return look().then(() => false);
-    const { stat, zxid, paths } = seen;
-    try {
-      await api.transact([{ op: "check", path, mzxid: stat.mzxid }, { op: "check", path, unchanged_since: zxid }, { op: "delete_tree", path }],
-        paths.length === 1 && (() => api.remove("node", { path, version: stat.version })));
-    } catch (error) {
-      if (error.name !== "BadVersion") throw error;
-      await look();
-      throw new Error("The nodes have changed since the preview, so nothing is deleted. This is the new list.");
-    }
+  return dialog.review(async () => {
+    const all = await survey(path), etcd = await keysAt(path), alone = etcd.keys[0]?.path === path;
+    const onlyKey = () => {
+      dialog.close(false);
+      deleteKey(etcd.key);
+    };
+    dialog.show(`Delete ${count(all.paths.length, "node")}`, await deletion(all, etcd), alone && all.paths.length > 1 && button("Delete only this key", onlyKey));
+    return all;
+  }, async ({ stat, zxid, paths }) => {
+    const ops = [{ op: "check", path, mzxid: stat.mzxid }, { op: "check", path, unchanged_since: zxid }, { op: "delete_tree", path }];
+    await verified(api.transact(ops), async () => !await readIfExists(path));
     inform(`Deleted ${count(paths.length, "node")}.`);
   });
-  dialog.attempt(look);
-  return done;
 }
 
 /** Shows a step of a plan, with the data that it overwrites. */
@@ -80,57 +80,58 @@ function stepLine(step) {
 }
 
 /** Returns the fields that planAndWrite reads. */
-const writeOptions = () => [checkbox("Overwrite nodes that exist", "overwrite"), checkbox("Allow new readers", "readers")];
+const writeOptions = (overwrites = true) => [overwrites && checkbox("Overwrite nodes that exist", "overwrite"), checkbox("Allow new readers", "readers")];
 
-/** Runs a dialog whose button first previews a plan and then carries out exactly that plan. send(options) returns the plan. */
-function planAndWrite(dialog, verb, send) {
-  let shown = null, edits = 0; // shown is the fingerprint of the plan in the dialog
+/**
+ * Runs a dialog whose button first previews a plan and then carries out exactly that plan. send(options) returns the plan.
+ * A write without an answer is made if isMade says so, or without that function if nothing is left to do.
+ */
+function planAndWrite(dialog, verb, send, isMade = undefined) {
+  let shown = null; // the plan in the dialog
   dialog.form.addEventListener("input", () => {
     shown = null;
-    edits++;
     dialog.show("Preview");
   });
   return dialog.run(async () => {
-    const fingerprint = shown, began = edits;
-    const options = { overwrite: dialog.field("overwrite").checked, allow_new_readers: dialog.field("readers").checked || undefined };
+    const reviewed = shown, overwrite = dialog.field("overwrite")?.checked, options = { overwrite, allow_new_readers: dialog.field("readers").checked || undefined };
+    const nothingLeft = () => send({ ...options, overwrite: overwrite === undefined ? undefined : true, dry_run: true }).then((plan) => !plan.problem && plan.steps.length === 0);
     let refusal = null;
     shown = null;
+    if (reviewed) {
+      refusal = await verified(send({ ...options, fingerprint: reviewed.fingerprint }), isMade ?? nothingLeft).then(() => null, (error) => error);
+      if (!refusal) return inform(`${verb}: ${count(reviewed.steps.length, "change")} made.`);
+    }
     dialog.show("Preview");
-    if (fingerprint) {
-      try {
-        inform(`${verb}: ${count((await send({ ...options, fingerprint })).steps.length, "change")} made.`);
-        return true;
-      } catch (error) {
-        if (error.name !== "BadVersion" || edits !== began || !dialog.element.open) throw error;
-        refusal = error;
-      }
-    }
+    if (refusal && (refusal.name !== "BadVersion" || !dialog.element.open)) throw refusal;
     const plan = await send({ ...options, dry_run: true }).catch((error) => { throw refusal ?? error; });
-    if (edits === began) {
-      shown = plan.problem || plan.steps.length === 0 ? null : plan.fingerprint;
-      dialog.show(shown ? verb : "Preview", say("", `${count(plan.steps.length, "change")} to make`), plan.steps.length > 0 && preview(plan.steps, stepLine),
-        (plan.warnings ?? []).slice(0, 10).map((warning) => say("warning", warning)), plan.problem && say("error", plan.problem.replace("allow_new_readers", "“Allow new readers”")));
-    }
+    const isGrave = (step) => step.do !== "create", grave = plan.steps.filter(isGrave).length;
+    shown = plan.problem || plan.steps.length === 0 ? null : plan;
+    dialog.show(shown ? verb : "Preview", say("", `${count(plan.steps.length, "change")} to make`, grave > 0 && `, ${grave.toLocaleString("en")} of them to nodes that exist`),
+      (plan.warnings ?? []).map((warning) => say("warning", warning)), plan.problem && say("error", plan.problem.replace("allow_new_readers", "“Allow new readers”")),
+      plan.steps.length > 0 && preview(plan.steps, isGrave, stepLine, (step) => isGrave(step) && `${step.do} ${step.path}`));
     if (refusal) throw new Error(`${refusal.message}. This is the new preview.`);
     return false;
   });
 }
 
-/** Copies a subtree to another path. The promise has that path, or "". */
-export async function copyTree(from) {
-  const dialog = new Dialog(`Copy ${from}`, "Preview", [
-    field("New path", "to", { required: true, autofocus: true, value: `${from}-copy` }), writeOptions(),
-    say("quiet", "New nodes get the data and the permissions of their originals. Nodes that exist get only the data."),
+/** Copies or moves a subtree to another path. The promise has that path, or "". */
+export async function copyTree(from, move = false) {
+  const verb = move ? "Move" : "Copy", dialog = new Dialog(`${verb} ${from}`, "Preview", [
+    field("New path", "to", { required: true, autofocus: true, value: move ? from : `${from}-copy` }), writeOptions(!move),
+    say("quiet", move ? "One transaction deletes this node and all below it, and creates them at the new path with their data and permissions."
+      : "New nodes get the data and the permissions of their originals. Nodes that exist get only the data."),
   ], { wide: true });
-  const to = () => dialog.field("to").value;
-  const send = (options) => api.post("copy", { from, to: to(), ...options });
-  return await planAndWrite(dialog, "Copy", send) ? to() : "";
+  const to = () => dialog.field("to").value, isMoved = async () => !await readIfExists(from) && Boolean(await readIfExists(to()));
+  const send = (options) => api.post("copy", { from, to: to(), move: move || undefined, ...options });
+  return await planAndWrite(dialog, verb, send, move ? isMoved : undefined) ? to() : "";
 }
 
-/** Reads a file as base64, so that the server sees its encoding. */
-async function base64Of(file) {
-  if (file.size > mostFile) throw new Error(`The file has more than ${bytes(mostFile)}. Use “grove import”.`);
-  return btoa(Array.from(new Uint8Array(await file.arrayBuffer()), (byte) => String.fromCharCode(byte)).join(""));
+/** Undoes what a transaction has done to a subtree. @param {string} path @param {number} zxid */
+export function revert(path, zxid) {
+  const dialog = new Dialog(`Revert 0x${zxid.toString(16)} in ${path}?`, "Preview", writeOptions(false), { wide: true });
+  const done = planAndWrite(dialog, "Revert", (options) => api.post("revert", { path, zxid, ...options }));
+  dialog.form.requestSubmit();
+  return done;
 }
 
 /** Imports a file of an export. */
@@ -141,35 +142,23 @@ export function importTree() {
     say("quiet", "The nodes get the paths that the file has. New nodes for which it has no permissions get those of their parent. " +
       "Missing parents get the permissions of a private node in the file, or else those of the node above them."),
   ], { wide: true });
-  return planAndWrite(dialog, "Import", async (options) =>
-    api.post("import", { data_base64: await base64Of(dialog.field("file").files[0]), ...options }));
+  return planAndWrite(dialog, "Import", async (options) => {
+    const [file] = dialog.field("file").files;
+    if (file.size > mostFile) throw new Error(`The file has more than ${bytes(mostFile)}. Use “grove import”.`);
+    return api.post("import", { data_base64: base64Of(new Uint8Array(await file.arrayBuffer())), ...options }); // the server finds the encoding
+  });
 }
 
 /** Shows the beginning of the export of a subtree, and downloads it. */
 export function exportTree(path) {
   const dialog = new Dialog(`Export ${path}`, "Preview", [checkbox("As JSON instead of YAML", "json"), checkbox("Leave out the permissions", "open")], { wide: true });
-  const options = () => ({ path, format: dialog.field("json").checked ? "json" : "yaml", without_acl: dialog.field("open").checked });
-  let ready = null;
-  const look = async () => {
-    ready = null;
-    dialog.show("Preview");
-    const wanted = options(), got = await api.get("export", wanted).catch((error) => error);
-    if (JSON.stringify(wanted) !== JSON.stringify(options())) return look();
-    if (got instanceof Error) throw got;
-    ready = new File([got.file], `${path.split("/").at(-1) || "grove"}.${wanted.format}`, { type: "application/octet-stream" });
+  return dialog.review(async () => {
+    const format = dialog.field("json").checked ? "json" : "yaml", got = await api.get("export", { path, format, without_acl: dialog.field("open").checked });
     const head = got.file.slice(0, 20_000).trimEnd().split("\n").slice(0, mostListed).join("\n");
-    dialog.show("Download", say("", `${count(got.nodes, "node")}, ${bytes(ready.size)}`, head.length < got.file.trimEnd().length && ". The file begins so:"),
-      element("pre", { class: "numbered", tabindex: "0" }, lines(head, wanted.format === "json")),
+    dialog.show("Download", say("", `${count(got.nodes, "node")}, ${bytes(new Blob([got.file]).size)}`, head.length < got.file.trimEnd().length && ". The file begins so:"),
+      element("pre", { class: "numbered", tabindex: "0" }, lines(head, format === "json")),
       Boolean(got.warning) && say("warning", got.warning),
       got.ephemerals > 0 && say("warning", `The file leaves out ${count(got.ephemerals, "ephemeral node")}.`));
-  };
-  dialog.form.addEventListener("change", () => dialog.attempt(look));
-  const done = dialog.run(async () => {
-    if (!ready) return look().then(() => false);
-    const address = URL.createObjectURL(ready);
-    element("a", { href: address, download: ready.name }).click();
-    setTimeout(() => URL.revokeObjectURL(address), 60_000);
-  });
-  dialog.attempt(look);
-  return done;
+    return { name: `${path.split("/").at(-1) || "grove"}.${format}`, file: got.file };
+  }, async ({ name, file }) => download(name, file));
 }
