@@ -139,8 +139,9 @@ func (t *restoreTarget) chooseMembers(saved []cluster.Member, at time.Time) (mem
 		t.members, t.configured = saved, nil // the members try both addresses of a voter that has moved
 	case slices.Contains(saved, t.self) && (len(t.join) > 0 || len(t.members) > 1):
 		t.members = saved
-	case joins == len(t.join) && 2*joins > len(saved) && !hasID(saved, t.node): // the first to join after the backup
-		if last, _, _ := t.lastVoters(); countIn(last, saved) == 0 { // so nothing shows that those voters are left
+	case 2*joins > len(saved) && !hasID(saved, t.node): // it has joined after the backup
+		// Without a note, only the first member to join can assume that the backup's voters are left.
+		if last, _, _ := t.lastVoters(); countIn(last, saved) == 0 && (len(last) > 0 || joins < len(t.join)) {
 			return nil, nil, fmt.Errorf("%w. If %d of the backup's voters are left and can be restored, start %s without a restore instead",
 				t.refuse("the backup", saved), len(saved)/2+1, t.node)
 		}
@@ -165,6 +166,10 @@ func (t *restoreTarget) checkLastVoters() error {
 	last, file, err := t.lastVoters()
 	if left := countIn(last, t.members); left == 0 || t.fromInit && t.knows(last) || !t.fromInit && 2*left > len(t.members) {
 		return err
+	}
+	isOther := func(m cluster.Member) bool { return !hasID(t.members, m.ID) }
+	if note, err := os.Stat(file); err == nil && note.ModTime().Before(t.since) && !slices.ContainsFunc(last, isOther) {
+		return nil // the voters have moved since, and the lists lack their earlier addresses
 	}
 	return t.refuse("the server's note "+file, last)
 }

@@ -164,13 +164,41 @@ func TestRestoreAfterOneReplacementWithoutTheFileOfVoters(t *testing.T) {
 	k.replace("n3", "n4=d")
 	n4 := k.install("n4")
 	k.must(errors.Join(os.Remove(filepath.Join(n1, "voters")), os.Remove(filepath.Join(n4, "voters"))))
-	for _, want := range []string{"If 2 of the backup's voters are left", "n4 needs no restore"} { // only the note shows that they are
+	for range 2 {
 		k.expect(n1, today, today)
 		k.expect(n4, today, today)
 		k.expect(n1, founders, founders)
-		k.expect(n4, founders, want)
+		k.expect(n4, founders, "n4 needs no restore")
 		k.note(n1, "n1", today)
 		k.note(n4, "n4", today)
+	}
+	k.note(n4, "n4", "n4=d:2888,n5=e:2888,n6=f:2888")
+	k.expect(n4, founders, "If 2 of the backup's voters are left")
+}
+
+// Only its note shows the second new member that no voter of the backup was replaced.
+func TestRestoreAfterGrowthWithoutTheFileOfVoters(t *testing.T) {
+	k := initCluster(t, "a", "b", "c")
+	k.add("n4=d", false)
+	k.add("n5=e", false)
+	n5 := k.install("n5")
+	k.must(os.Remove(filepath.Join(n5, "voters")))
+	k.expect(n5, founders, "If 2 of the backup's voters are left")
+	k.note(n5, "n5", founders+",n4=d:2888,n5=e:2888")
+	k.expect(n5, founders, "n5 needs no restore")
+	k.note(n5, "n5", replaced)
+	k.expect(n5, founders, outdated)
+}
+
+// The members have moved while the cluster was down, so the backup and the note have addresses that no list has.
+func TestRestoreAfterAMoveWithoutTheFileOfVoters(t *testing.T) {
+	k := initCluster(t, "a", "b", "c")
+	k.change(func(f *clusterdir.Folder) error { return f.MoveMembers([]string{"n2=x", "n3=y"}) })
+	k.must(os.Remove(filepath.Join(k.Dir, "authority", "voters")))
+	k.saved = k.Now.Add(-time.Second)
+	for last, want := range map[string]string{founders: "n1=a:2888,n2=x:2888,n3=y:2888", replaced: outdated} {
+		k.note(k.member("n1"), "n1", last)
+		k.expect(k.member("n1"), founders, want)
 	}
 }
 
