@@ -14,18 +14,6 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server"
 )
 
-// checkVariable lets the Helm chart use 'grove config check' without knowing the release of its image, which has no shell.
-// Earlier releases ignore the variable, and run the arguments. They would refuse a name that begins with GROVE_.
-const checkVariable = "CHECK_GROVE_CONFIG"
-
-// arguments returns the command line, or the command that checkVariable asks for.
-func arguments() []string {
-	if lines := strings.TrimSpace(os.Getenv(checkVariable)); lines != "" {
-		return append([]string{"config", "check"}, strings.Split(lines, "\n")...)
-	}
-	return os.Args[1:]
-}
-
 func configCheckCommand(out *cli.Output) *cobra.Command {
 	var local bool
 	var assumed []string
@@ -34,8 +22,7 @@ func configCheckCommand(out *cli.Output) *cobra.Command {
 		Short: "Check the settings of a server before you deploy them",
 		Long: "Check FILE and the GROVE_ variables for unknown keys, bad values and contradictions. Without --local, the files that\n" +
 			"they name need not exist. To check the contents of certificates and users, run 'grove doctor --config' on the server's machine.\n\n" +
-			"Give a variable the value " + config.UnknownValue + " if you lack its real value. The command then ignores contradictions in that section.\n" +
-			"If " + checkVariable + " is set, grove runs this command with the variable's lines as arguments. The Helm chart uses that.",
+			"Give a variable the value " + config.UnknownValue + " if you lack its real value. The command then ignores contradictions in that section.",
 		Args: cli.RangeArgs(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if args[0] == "" {

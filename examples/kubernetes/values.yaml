@@ -135,7 +135,7 @@ rules: null
 #   volumeMounts: [{name: docker, mountPath: /docker}]
 rulesJob: {image: "", env: [], volumes: [], volumeMounts: []}
 
-# Frontends for other protocols. Grove's image must be newer than 0.6.0. Each entry has these keys:
+# Frontends for other protocols. Each entry has these keys:
 #   name     also names the port, so it has at most 15 lowercase letters, digits and dashes
 #   image    global.imageRegistry, imagePullSecrets and imagePullPolicy apply to it
 #   command  the absolute path of a static binary that all users can read. An init container copies this file alone
@@ -162,7 +162,7 @@ backup:
   recipients: []  # encrypts the backups for these public keys from 'grove key new --identity'
   storage: {size: 20Gi, class: ""}
   existingClaim: ""
-  # With nightly, continuous or both, the backups go to a bucket, and need no volume. The image must be newer than 0.6.0.
+  # With nightly, continuous or both, the backups go to a bucket, and need no volume.
   # After you change the credentials, run 'kubectl rollout restart deployment/NAME-backup'. After you remove continuous, end its
   # alert with 'grove backup forget continuous'.
   bucket:
@@ -199,5 +199,3 @@ survivor:
   stopped: []     # the other members, when you know that their pods no longer run
   salvage: false  # lets the rescue drop the writes after damage in the log
   retired: false  # lets the rescue accept a member of a retired cluster, to undo a mistaken rescue
-# A stopped member, whose data a job only saves on the volume of the backups.
-rescue: ""

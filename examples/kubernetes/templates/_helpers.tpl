@@ -1,4 +1,4 @@
-{{/* Is not empty if the chart makes objects. After 'helm upgrade --reuse-values', this value and all others that 0.4.0 lacks are missing. */}}
+{{/* Is not empty if the chart makes objects. After 'helm upgrade --reuse-values', this value and others can be missing. */}}
 {{- define "grove.isEnabled" }}{{ if ne (toString .Values.enabled) "false" }}true{{ end }}{{ end }}
 
 {{- define "grove.tlsSecret" }}{{ .Values.tls.existingSecret | default (print (include "grove.clusterName" .) "-tls") | quote }}{{ end }}

@@ -25,7 +25,7 @@ Names and labels. All charts of a release share their templates, so none here ha
   {{- end }}
 {{- end }}
 
-{{/* Is not empty if Helm upgrades a dependency whose cluster has the name of the release, as in 0.4.0, which set no label helm.sh/chart. */}}
+{{/* Is not empty if Helm upgrades a dependency whose cluster has the name of the release. It may lack the label helm.sh/chart. */}}
 {{- define "grove.runsUnderReleaseName" }}
   {{- if .Release.IsUpgrade }}
     {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
@@ -38,8 +38,8 @@ Names and labels. All charts of a release share their templates, so none here ha
 {{- end }}
 
 {{/*
-The labels that select the members. Kubernetes cannot change them, so a cluster with the name of its release has only the one of 0.4.0.
-That one has the cluster's name and not the chart's, or a release called grove would select the members of all others.
+The labels that select the members. Kubernetes cannot change them, so a cluster with the name of its release has only one label.
+That label has the cluster's name and not the chart's, or a release called grove would select the members of all others.
 */}}
 {{- define "grove.selector" }}
   {{- $name := include "grove.clusterName" . -}}

@@ -32,9 +32,6 @@
     {{- end }}
   {{- end }}
 {{- end }}
-{{- if and .Values.rescue (include "grove.savesToBucket" .) (not $backup.existingClaim) }}
-  {{- fail "rescue needs a volume for backups, and with backup.bucket the chart creates none: use survivor.rescue, or set backup.existingClaim" }}
-{{- end }}
 {{- if and .Release.IsUpgrade (not (dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name))) }}
   {{- $job := lookup "batch/v1" "Job" .Release.Namespace (print $name "-restore") }}
   {{- if and $job (not (dig "status" "succeeded" 0 $job)) }}

@@ -49,9 +49,6 @@
 {{- if and .Values.restore .Release.IsUpgrade }}
   {{- fail "restore is for 'helm install' alone, as README.md shows: to upgrade, add --set restore=" }}
 {{- end }}
-{{- if and .Values.rescue (not (regexMatch (print "^" $name "-[0-4]$") .Values.rescue)) }}
-  {{- fail (printf "rescue must name a member, from %s-0 to %s-4" $name $name) }}
-{{- end }}
 {{- range $key := list "node.id" "data.dir" "cluster.members" "cluster.join" "listen.zookeeper_tls" "listen.peer" "listen.admin" "sasl.users_file" "tls.admin" }}
   {{- $section := get ($.Values.config | default dict) (first (splitList "." $key)) }}
   {{- if and (kindIs "map" $section) (hasKey $section (last (splitList "." $key))) }}

@@ -39,11 +39,11 @@ A parent chart may add keys to its Secret or ConfigMap in the same upgrade.
 {{- end }}
 
 {{- /*
-The arguments of 'grove config check', one on each line. The job mounts none of the members' volumes, so --assume names their files.
+The command 'config check', as a list in JSON. The job mounts none of the members' volumes, so --assume names their files.
 Only an existing pod shows the volumes that a webhook or a patch adds. Without that pod, the job checks no files.
 */}}
 {{- define "grove.checkArguments" }}
-  {{- $arguments := list "/etc/grove/koanf.yaml" }}
+  {{- $arguments := list "config" "check" "/etc/grove/koanf.yaml" }}
   {{- with and .Release.IsUpgrade (lookup "v1" "Pod" .Release.Namespace (print (include "grove.clusterName" .) "-0")) }}
     {{- $mounts := dict }}
     {{- range .spec.containers }}
@@ -66,7 +66,7 @@ Only an existing pod shows the volumes that a webhook or a patch adds. Without t
       {{- range $files | default (list "") }}{{ $arguments = append $arguments (print "--assume=" $directory "/" .) }}{{ end }}
     {{- end }}
   {{- end }}
-  {{- join "\n" $arguments }}
+  {{- toJson $arguments }}
 {{- end }}
 
 {{- /* Is not empty if the hook runs. With auto it does not if its pull secret may be a part of the upgrade. */}}
@@ -103,13 +103,8 @@ spec:
   containers:
     - name: check
       {{- include "grove.jobContainer" . | nindent 6 }}
-      {{- /*
-      CHECK_GROVE_CONFIG replaces the arguments by 'config check'. Images up to 0.6.0 lack that command, and run the arguments:
-      'nats asyncapi' loads the settings without their files, but would refuse <unknown>.
-      */}}
-      args: {{ toYaml $env | contains "<unknown>" | ternary "[version]" "[nats, asyncapi, --config, /etc/grove/koanf.yaml]" }}
+      args: {{ include "grove.checkArguments" . }}
       env:
-        - {name: CHECK_GROVE_CONFIG, value: {{ include "grove.checkArguments" . | toJson }}}
         {{- include "grove.items" (list $env 8) }}
       terminationMessagePolicy: FallbackToLogsOnError
       volumeMounts:

@@ -68,7 +68,6 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: GROVE_NODE__ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            {{- /* A variable, because with grove.yaml the pods of 0.5.0 read the new ConfigMap until they are replaced. */}}
             {{- if not (hasKey ($keys.nats | default dict) "account_streams") }}
             - {name: GROVE_NATS__ACCOUNT_STREAMS, value: auto}
             {{- end }}
