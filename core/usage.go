@@ -7,7 +7,6 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/holdings"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
@@ -101,10 +100,6 @@ type Holder struct {
 
 // Holders names who takes most of a cluster. A Holder without a name means that nobody has any.
 type Holders struct {
-	Sessions   Holder `json:"sessions,omitzero"`
-	Leases     Holder `json:"leases,omitzero"`
-	LeaseBytes Holder `json:"lease_bytes,omitzero"`
-
 	Space      Holder `json:"space,omitzero"`        // by its bytes; the limit is the capacity for all data
 	SpaceOwner string `json:"space_owner,omitempty"` // the first by name, if it has one
 	Data       int64  `json:"data,omitempty"`        // the bytes of all data
@@ -121,14 +116,9 @@ func (h *Holder) offer(name string, amount int64) {
 func FindHolders(n *Node) (found Holders) {
 	memory := n.MemoryUse()
 	found.Data, found.Space.Limit = memory.Data, memory.Capacity
-	found.Sessions.Limit, found.Leases.Limit = int64(n.cfg.MaxUserSessions), gate.MaxUserLeases
-	found.LeaseBytes.Limit = n.gate.MaxLeaseBytes()
-	holders := map[usage.Resource]*Holder{
-		usage.Sessions: &found.Sessions, usage.Leases: &found.Leases, usage.LeaseBytes: &found.LeaseBytes, usage.StoredBytes: &found.Space,
-	}
 	for _, use := range Uses(n) {
-		if holder := holders[use.Resource]; holder != nil && (use.Space != "" || use.Limit == holder.Limit) { // not of a group
-			holder.offer(cmp.Or(use.User, use.Space), use.Amount)
+		if use.Resource == usage.StoredBytes && (use.Space != "" || use.Limit == memory.Capacity) { // not of a group
+			found.Space.offer(cmp.Or(use.User, use.Space), use.Amount)
 		}
 	}
 	if found.Space.Name != "" {

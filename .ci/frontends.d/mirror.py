@@ -14,7 +14,7 @@ class Mirror(grove.Frontend):  # type: ignore[misc]
     def serve(self, host: Any, stop: threading.Event) -> None:
         starts = 0
         for update in host.mirror("/conform", stop, reader=[]):
-            fresh, _, _ = update  # as a program for release 0.8.0 may
+            fresh, _, _ = update  # as a program may
             assert update.zxid > 0 and update.age() < 600, (update.zxid, update.age())
             starts += fresh
             nodes = " ".join(f"{path}={data[:8].decode()}" for path, data in sorted(update.nodes.items()))

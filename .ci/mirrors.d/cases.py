@@ -157,7 +157,9 @@ class Grove:
             except UnicodeDecodeError:
                 messages.append({"headers": headers, "body_base64": base64.b64encode(body).decode()})
         planned = self.case.follow if self.follows == 1 else None
-        await self.reply(request, planned or {"after": self.after(first + len(messages)), "messages": messages})
+        end = first + len(messages)
+        page = {"after": self.after(end), "messages": messages, "current": end >= len(self.messages)}
+        await self.reply(request, planned or page)
 
     def after(self, count: int) -> str:
         """Return the position after some messages. It begins with the zxid inside a transaction, and ends with the count."""

@@ -21,7 +21,7 @@ async function trace(url, service) {
       const changes = update.changes.map(({ kind, path, data }) => [kind, path, hex(data)]);
       const nodes = Object.fromEntries([...update.nodes].map(([path, data]) => [path, hex(data)]));
       report(update.fresh ? "fresh" : "update", changes, nodes, String(update.zxid), update.age() / 1000);
-      JSON.stringify(structuredClone(update)); // as a program for release 0.8.0 may
+      JSON.stringify(structuredClone(update)); // as a program may
       if (update.nodes.has("/app/close")) await connection.close();
       if (update.nodes.has("/app/stop")) setTimeout(() => stop.abort(), 100);
     }

@@ -20,7 +20,7 @@ async def trace(url: str, service: str) -> None:
     try:
         async for update in grove_nats.mirror(connection, "/app", service):
             changes = [[change.kind, change.path, change.data.hex()] for change in update.changes]
-            fresh, _, nodes = update  # as a program for release 0.8.0 may
+            fresh, _, nodes = update  # as a program may
             texts = {path: data.hex() for path, data in nodes.items()}
             report("fresh" if fresh else "update", changes, texts, str(update.zxid), update.age())
             if "/app/close" in update.nodes:

@@ -15,6 +15,6 @@ grep -hE '^(python3 -m venv|venv/bin/pip install|npm install) ' "$SOURCE"/cmd/gr
 bash -ex commands
 venv/bin/python -I -c 'import grove_frontend, grove_nats, kazoo, nats, pyzookeeper'
 node --input-type=module -e 'import "grove-nats"; import "@nats-io/transport-node"; import "zod"'
-# Programs for 0.7.0 may require the version that the libraries had then.
+# Programs may require version 1.0 of the libraries.
 venv/bin/pip install --no-index 'grove-frontend>=1.0' 'grove-nats>=1.0'
 echo 'ok: the commands of the manual install the libraries'

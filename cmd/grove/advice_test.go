@@ -16,7 +16,7 @@ func TestQuotasNameTheLimitAndWhoRaisesIt(t *testing.T) {
 		w.expect(1, "", "create /shop/a 0123456789"+annsLogin, `refused: quota exceeded: the space shop would have 2\d\d bytes, and the limit is 200; `+
 			`delete data, or ask an administrator to run 'grove space set shop --max-bytes SIZE'\n$`)
 		w.works("quota list"+annsLogin, `^PATH +NODES +DATA +TOTAL +SPACE\n/shop +1 +- +\d+ of 200 +shop\n$`)
-		w.works("quota list --json"+annsLogin, `^note: --spaces adds the quotas of spaces\n\[\]\n$`)
+		w.works("quota list --json"+annsLogin, `^\[.*"limit":200},"space":"shop"`)
 		w.works("quota list --json --spaces"+annsLogin, `"limit":200},"space":"shop"`)
 		w.works("space set shop --max-bytes none"+adminProfile, "")
 		w.works("quota list --json"+annsLogin, `^\[\]\n$`)
@@ -86,7 +86,8 @@ func TestTopCountsAtAllMembers(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		top := "top --once --interval 20s --server 127.0.0.1:2281" + adminProfile
 		w.works(top, `(?s)counted at n1, n2, n3\n.* n2 +ann\n`)
-		w.works(top+" --json", `^note: counted at only 1 of 3 members; --all-members .*\n.*"clients":\[\]`)
+		w.works(top+" --json", `^{.*"user":"ann","member":"n2".*"members":\["n1","n2","n3"\]`)
+		w.works("member upgrade --json"+adminProfile, `^{"level":\d+,"members":{"n1":`)
 		w.works(top+" --json --all-members", `^{.*"user":"ann","member":"n2"`)
 		w.kill[2]()
 		time.Sleep(15 * time.Second)

@@ -29,6 +29,7 @@ var etcdctlAdvice = map[string]string{
 	"role get":               "type 'grove role show'",
 	"role grant-permission":  "type 'grove role grant'",
 	"role revoke-permission": "type 'grove role revoke'",
+	"snapshot save":          "'grove backup save FILE' saves a backup",
 	"snapshot status":        "'grove backup verify FILE' prints what is in a backup",
 	"txn":                    "'grove multi' applies several operations in one transaction",
 	"user delete":            "type 'grove user remove'",

@@ -79,8 +79,8 @@ func serveCommand(out *cli.Output) *cobra.Command {
 	return cmd
 }
 
-// imageFile returns the settings of Grove's container image, or "" outside of it or if a volume hides that file. Earlier
-// releases would refuse a variable that begins with GROVE_.
+// imageFile returns the settings of Grove's container image, or "" outside of it or if a volume hides that file. A variable
+// that begins with GROVE_ would be a setting.
 func imageFile() string {
 	file := os.Getenv("DEFAULT_GROVE_CONFIG")
 	if _, err := os.Stat(file); errors.Is(err, os.ErrNotExist) {

@@ -41,7 +41,7 @@ var ignoredFlags = []struct {
 	advice          string
 	refuse          bool // the command would read the wrong data, or connect without the TLS or login that the user wants
 }{
-	{[]string{"diff", "config import"}, []string{"json"}, "", "it prints only text", false},
+	{[]string{"config import"}, []string{"json"}, "", "it prints only text", false},
 	{[]string{"validator test", "validator bench"}, []string{"json"}, "folder", "it prints only text", false},
 	{
 		[]string{"validator test", "validator bench", "validator new"},
@@ -50,7 +50,7 @@ var ignoredFlags = []struct {
 	},
 	{[]string{"bench"}, []string{"sasl"}, "", "log in with --user, --token or --auth", false},
 	{[]string{"trace"}, []string{"user", "token", "auth", "sasl"}, "", "each client logs in by itself", false},
-	{[]string{"snapshot save", "log dump"}, []string{"server"}, "data", "it reads a data directory, which --data names", true},
+	{[]string{"log dump"}, []string{"server"}, "data", "it reads a data directory, which --data names", true},
 	{
 		[]string{"etcd copy"}, []string{"user", "token", "auth", "sasl", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name"}, "",
 		"use https:// and the flags that begin with --from and --to", true,
@@ -68,9 +68,6 @@ func checkSharedFlags(env *cli.Env, cmd *cobra.Command) error {
 		return errors.New("trace does not take --retry: it connects to the server only when a client does")
 	case why != "": // a script may give the flag to all its commands
 		fmt.Fprintf(env.Out.Stderr, "warning: %s needs no --retry: %s\n", name, why)
-	}
-	if name == "diff" && cmd.Flags().NArg() <= 2 { // only the difference of two versions has no JSON
-		return nil
 	}
 	for _, ignored := range ignoredFlags {
 		i := slices.IndexFunc(ignored.flags, typed)

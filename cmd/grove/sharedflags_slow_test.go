@@ -18,7 +18,6 @@ func TestRetryOfAProfileBreaksNoCommand(t *testing.T) {
 		"version --retry=false --server a:1":         "",
 		"doctor --retry --data d":                    "warning: doctor needs no --retry: with these flags it reads files, and connects to no server\n",
 		"backup restore b --retry":                   "warning: backup restore needs no --retry: without --path it connects to no server\n",
-		"diff /a 0 1 --json":                         "warning: diff ignores --json: it prints only text\n",
 		"nats tail --server a:1 --url nats://a:4222": "",
 	} {
 		got, err := refusal(t, line)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
@@ -117,7 +118,6 @@ func TestCommandsSayThatTheAdminPortIsOff(t *testing.T) {
 	}
 }
 
-// The server runs release 0.8.0, which advises the operator to erase its data.
 func TestStatusWarnsThatRetiredMembersHaveTheOnlyCopy(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
@@ -126,7 +126,7 @@ func TestStatusWarnsThatRetiredMembersHaveTheOnlyCopy(t *testing.T) {
 		go func() { // ends with the listener
 			for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
 				_, _ = conn.Read(make([]byte, 4))
-				fmt.Fprintln(conn, `{"node":"n2","members":[],"problem":"the cluster is retired: start the server with an empty data directory"}`)
+				fmt.Fprintf(conn, `{"node":"n2","members":[],"problem":%q}`, replica.Retired.Error())
 				conn.Close()
 			}
 		}()

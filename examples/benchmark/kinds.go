@@ -68,7 +68,7 @@ func grovesWithValidator(program, module string) kind {
 	return k
 }
 
-// groveVersion shortens the output of `grove version`. A build of 0.7.0 or earlier may have no number.
+// groveVersion shortens the output of `grove version`. A development build may have no number.
 func groveVersion(text string) string {
 	words := strings.Fields(text)
 	if len(words) < 3 {

@@ -55,7 +55,7 @@ func (f *frontend) start(ctx context.Context, host sdk.Host) (stop func(), err e
 	if err != nil {
 		return nil, err
 	} else if status.Frontend == "" {
-		return nil, errors.New("this frontend needs a release of Grove after 0.6.0")
+		return nil, errors.New("the host does not tell the name of this frontend")
 	}
 	self := sdk.Identity{Scheme: sdk.SchemeFrontend, ID: status.Frontend}
 	own := sdk.NewReopeningCaller(host, sdk.Login{Identities: []sdk.Identity{self}})

@@ -140,7 +140,7 @@ func redeclare(ctx context.Context, js jetstream.JetStream, stream string, confi
 // declare creates the consumer, or updates the one that exists.
 func declare(ctx context.Context, js jetstream.JetStream, stream string, config jetstream.ConsumerConfig) (jetstream.Consumer, error) {
 	if existing, err := js.Consumer(ctx, stream, config.Durable); err == nil {
-		// NATS refuses another start than the stored one, which Grove 0.3.0 changed when it formed a cluster.
+		// NATS refuses another start than the stored one, which can differ from that of config.
 		stored := existing.CachedInfo().Config
 		config.DeliverPolicy, config.OptStartSeq, config.OptStartTime = stored.DeliverPolicy, stored.OptStartSeq, stored.OptStartTime
 	} else if !errors.Is(err, jetstream.ErrConsumerNotFound) {

@@ -28,8 +28,8 @@ type Node struct {
 // and /zookeeper, it can also show half of a multi then. A [Client.StrictCache] keeps its last state instead, except with
 // ZooKeeper before 3.9, whose events have no zxid.
 //
-// A cache has the nodes that the client may read, so it can have a node without its parent. With ZooKeeper, and with Grove
-// up to 0.6.0, it can lack readable nodes below a node that the client may not read.
+// A cache has the nodes that the client may read, so it can have a node without its parent. With ZooKeeper, it
+// can lack readable nodes below a node that the client may not read.
 //
 // A cache has one goroutine. It reads what the events of a recursive watch name, also after a reconnect, and a whole subtree
 // only after [EventLost]. Even then it transfers only the data that has changed.

@@ -110,7 +110,7 @@ func (k *Cache) listReadable(ctx context.Context, parent string) (paths []string
 			return nil, 0, err
 		}
 		results := reply.Result.Multi
-		if len(results) != 2 { // an older server, or a frontend without a grant for the node
+		if len(results) != 2 { // ZooKeeper, or a frontend without a grant for the node
 			break
 		}
 		for _, path := range results[0].Children {

@@ -19,7 +19,7 @@ const EventReconnected sdk.EventKind = -1
 // and under a recursive watch all below it. The watch continues.
 //
 // Grove causes it when it cannot replay all that the watch has missed, and when an ACL, the roles or the client's identities
-// have changed. With ZooKeeper, and with Grove up to 0.5.0, it comes after every reconnect, and at no other time.
+// have changed. With ZooKeeper, it comes after every reconnect, and at no other time.
 const EventLost = watchext.EventLost
 
 var (

@@ -34,7 +34,7 @@ func (c *conn) refusalOfRead(ctx context.Context, read *call) *sdk.Refusal {
 }
 
 // refusalOf asks the server why it has refused a request. It returns nil if the server has no reason besides the code.
-// ZooKeeper and earlier releases of Grove answer that there is no such node.
+// ZooKeeper answers that there is no such node.
 func (c *conn) refusalOf(ctx context.Context, refused *call) *sdk.Refusal {
 	call, err := c.send(ctx, &sdk.Op{Kind: sdk.OpGetData, Path: sdk.JoinPath(sdk.RefusalPath, strconv.Itoa(int(refused.xid)))}, nil)
 	if err != nil {

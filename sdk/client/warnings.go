@@ -30,7 +30,7 @@ func mayBeJudged(op sdk.Op) bool {
 	return (info.Change != 0 || info.Compound) && !sdk.Below(op.Path, sdk.GroveRoot) && !sdk.Below(op.Path, sdk.ZooKeeperRoot)
 }
 
-// takeWarnings waits for the answer, and reports the warnings in it. ZooKeeper and earlier releases of Grove answer that
+// takeWarnings waits for the answer, and reports the warnings in it. ZooKeeper answers that
 // there is no such node. If the connection breaks, the warnings are lost.
 func (c *Client) takeWarnings(question *call) (warnings []sdk.Warning) {
 	if m, err := question.wait(); err != nil || json.Unmarshal(m.Result.Data, &warnings) != nil {

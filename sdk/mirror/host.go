@@ -18,10 +18,7 @@ const batch = 256
 // confirmInterval is the time between two questions whether a copy is current.
 const confirmInterval = time.Second
 
-var (
-	errACL           = errors.New("an ACL has changed, which may hide or reveal nodes")
-	errNoRightsAfter = errors.New("the server cannot end a feed when the rights change")
-)
+var errACL = errors.New("an ACL has changed, which may hide or reveal nodes")
 
 // Host returns the source for a frontend's own copy, which ignores ACLs and spaces. Never pass that on to clients. The
 // frontend needs the grant feed for the subtree. Each update after the first is one transaction.
@@ -43,15 +40,7 @@ func HostAs(host sdk.Host, who []sdk.Identity) Source {
 		status:   host.Status,
 		obeysACL: true,
 	}
-	older := untilRightsChange(complete, who, source.send)
-	source.obeysRights = true
-	return func(ctx context.Context, root string, send func(Update) error) error {
-		err := source.send(ctx, root, send)
-		if errors.Is(err, errNoRightsAfter) {
-			return older(ctx, root, send)
-		}
-		return err
-	}
+	return source.send
 }
 
 // reader reads a subtree from a host.
@@ -60,7 +49,7 @@ type reader struct {
 	follow   func(context.Context, sdk.Following) (sdk.Feed, error)
 	status   func(context.Context) (sdk.Status, error)
 
-	obeysACL, obeysRights bool
+	obeysACL bool
 }
 
 // progress says how far a copy has come.
@@ -123,13 +112,11 @@ func (r reader) load(ctx context.Context, root string) (nodes []sdk.Change, zxid
 
 // read sends the transactions of one feed, and advances p.
 func (r reader) read(ctx context.Context, root string, p *progress, send func(Update) error) error {
-	if r.obeysRights {
+	if r.obeysACL {
 		p.want.RightsAfter = new(p.want.From)
 	}
 	feed, err := r.follow(ctx, p.want)
-	if r.obeysRights && errors.Is(err, sdk.CodeUnimplemented) {
-		return errNoRightsAfter
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	defer feed.Close()

@@ -25,7 +25,7 @@
 // A recipe without an ACL gives its nodes that of their parent. Missing parents get the ACL of the recipe, or else that of
 // the node above. In these, a client that may create and read may also write and delete. The server hides the entries of
 // digest users from a client without the admin permission, and all entries from one that may not read either. It copies
-// them to folders itself, except in ZooKeeper and below feature level 3. The recipes must work for the hidden users too, so
+// them to folders itself, except in ZooKeeper. The recipes must work for the hidden users too, so
 // they open these nodes, and warn through slog:
 //
 //   - Every client that learns the random name of a contender's node can read it. The warning comes only if it has data.

@@ -13,8 +13,8 @@ import (
 // and so never after another program has got what was held. Otherwise the multi fails with sdk.CodeNoNode or
 // sdk.CodeBadVersion. Any client that may read the nodes can send it. If the hold has ended, Fence returns the cause.
 //
-// The next holder of a [Job] or of a name in a [Group] has a node with the same path, and only Grove can tell the two apart,
-// from feature level 3 on. For these holds Fence reads the node, and the checks last until its data changes. ZooKeeper
+// The next holder of a [Job] or of a name in a [Group] has a node with the same path, and only Grove can tell the two apart.
+// For these holds Fence reads the node, and the checks last until its data changes. ZooKeeper
 // refuses that read with sdk.CodeUnimplemented. For all other holds Fence sends nothing, and works with ZooKeeper too.
 func (h *Hold) Fence(ctx context.Context) ([]sdk.Op, error) {
 	if err := h.Check(); err != nil {

@@ -47,7 +47,7 @@ func newCluster(o options) (*cluster, error) {
 	return c, nil
 }
 
-// bootstrap starts the servers, and waits until they serve. If they run an earlier release, it then replaces that.
+// bootstrap starts the servers, and waits until they serve. If they run the last release, it then replaces that.
 func (c *cluster) bootstrap(ctx context.Context) error {
 	if err := c.recover(ctx); err != nil {
 		return err

@@ -51,7 +51,7 @@ type options struct {
 func main() {
 	var o options
 	flag.StringVar(&o.grove, "grove", "grove", "the program of the servers")
-	flag.StringVar(&o.release, "release", "", "an earlier release, which starts the cluster once, and so gives it its feature level")
+	flag.StringVar(&o.release, "release", "", "the last release, which starts the cluster once, and so gives it its feature level")
 	flag.StringVar(&o.dir, "dir", "", "a new folder for their data and logs")
 	flag.StringVar(&o.traffic, "traffic", "etcd", "etcd or kubernetes")
 	flag.StringVar(&o.faults, "faults", "", "all, or some of "+strings.Join(faultNames(), ","))

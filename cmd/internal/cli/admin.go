@@ -151,7 +151,7 @@ func (e *noAdminError) Error() string {
 func (e *noAdminError) Unwrap() error { return e.cause }
 
 // tryDefault returns the default admin address if it belongs to the server at --server. Locate calls it when that server
-// does not report its admin port, because it does not answer or runs Grove 0.1.0.
+// does not report its admin port, because it does not answer or zookeeper.four_letter_words lacks conf.
 func (a *AdminClient) tryDefault(ctx context.Context, cause error) (string, error) {
 	var status ServerStatus
 	usual := a.conn.Servers == DefaultServers

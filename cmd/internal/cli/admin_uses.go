@@ -19,10 +19,7 @@ func (a *AdminClient) Uses(ctx context.Context) (uses []usage.Use, err error) {
 		return nil, err
 	}
 	err = decodePage(resp, &uses)
-	switch resp.StatusCode {
-	case http.StatusNotFound:
-		err = errors.New("the server runs release 0.5.0 or an earlier one, which does not list uses")
-	case http.StatusUnauthorized:
+	if resp.StatusCode == http.StatusUnauthorized {
 		err = errors.New("the list of uses needs a valid login: give --user or --token")
 	}
 	return uses, err

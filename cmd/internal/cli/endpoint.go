@@ -29,7 +29,7 @@ const (
 func (p Port) Key() string { return string(p) + "-url" }
 
 // ErrPortsUnknown is in the error when a server says nothing about its other ports.
-var ErrPortsUnknown = errors.New("it runs release 0.4.0 or before, or zookeeper.four_letter_words lacks conf")
+var ErrPortsUnknown = errors.New("zookeeper.four_letter_words lacks conf")
 
 // Endpoint says how to reach a port of a cluster.
 type Endpoint struct {

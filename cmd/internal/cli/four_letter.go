@@ -11,7 +11,6 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
-	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -38,7 +37,7 @@ func FourLetterWord(ctx context.Context, config client.Config, server, word stri
 	return string(reply), err
 }
 
-// errNoReport means that a server does not know the four-letter word memb: it runs Grove 0.1.0 or Apache ZooKeeper.
+// errNoReport means that a server does not know the four-letter word memb: it is not Grove.
 var errNoReport = survey.ErrNoReport
 
 // silentError is errNoReport for a connection that has ended without a word, so the server may also be down.
@@ -99,9 +98,6 @@ func FetchClusterReport(ctx context.Context, server string, secure *tls.Config) 
 	report := new(zookeeper.ClusterReport)
 	if !strings.HasPrefix(text, "{") || json.Unmarshal([]byte(text), report) != nil {
 		return nil, errNoReport
-	}
-	if survey.IsRetired(report) { // earlier releases advise the operator to erase what may be the only copy of some writes
-		report.Problem = replica.Retired.Error()
 	}
 	return report, nil
 }

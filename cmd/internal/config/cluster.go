@@ -58,8 +58,8 @@ func parseMember(item string) (Member, error) {
 	return Member{ID: id, Addr: addr}, nil
 }
 
-// storedName returns the name under which the server opens its data folder. That is id, with one exception: release 0.1.0
-// read a node.id such as 010 as a number and stored the name "8", and a folder with such a name keeps it.
+// storedName returns the name under which the server opens its data folder. That is id, with one exception: a folder can
+// have stored the value of a numeric id, such as "8" for 010, and then keeps that name.
 func storedName(id, dir string) string {
 	stored, err := os.ReadFile(filepath.Join(dir, "node.id"))
 	if err != nil {

@@ -17,7 +17,7 @@ type Accounts struct {
 	Hashed Users `json:"hashed,omitzero"`  // see core.Node.HashedUsers
 
 	Holders   core.Holders `json:"holders,omitzero"`
-	NearLimit []usage.Use  `json:"near_limit,omitzero"` // nil for release 0.5.0 and before
+	NearLimit []usage.Use  `json:"near_limit,omitzero"`
 
 	Expiring []Token `json:"expiring_tokens,omitempty"` // that the clients of this member use
 }
@@ -62,7 +62,7 @@ func checkAccounts(found *Findings, probes []Probe) {
 			found.warn("accounts", "remove them from sasl.users, sasl.users_file and auth.super",
 				"%s: accounts hide users of the configuration, whose passwords return if the accounts are removed: %v", probes[i].ID, a.Hidden)
 		}
-		uses = append(uses, a.uses()...)
+		uses = append(uses, a.NearLimit...)
 		if a.Holders.Data >= cluster.Holders.Data {
 			cluster.Holders = a.Holders
 		}

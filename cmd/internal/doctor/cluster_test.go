@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
@@ -28,7 +29,9 @@ func TestFindingsClaimOnlyWhatIsKnown(t *testing.T) {
 		{healthy, Probe{ID: "n2", Vitals: Vitals{Warnings: []string{"members: they cannot follow the StatefulSet: 403"}}}, "403 grove manual kubernetes}"},
 	} {
 		var found Findings
-		CheckCluster(&found, survey.Result{Report: &zookeeper.ClusterReport{Node: "n1", Level: 6, Members: c.members}}, []Probe{{ID: "n1"}, c.second})
+		first := Probe{ID: "n1", Vitals: Vitals{Time: time.Now()}}
+		c.second.Time = first.Time
+		CheckCluster(&found, survey.Result{Report: &zookeeper.ClusterReport{Node: "n1", Level: 6, Members: c.members}}, []Probe{first, c.second})
 		if !strings.Contains(fmt.Sprint(found), c.want) {
 			t.Errorf("%v lacks %q", found, c.want)
 		}

@@ -114,7 +114,7 @@ func TestDoctorProbes(t *testing.T) {
 	expect(t, found, "warning files n1 has 90 % of its file descriptors in use", "warning validators n1: a compiled validator was damaged, and is compiled again",
 		"warning disk n2: little space", "warning memory n2: little memory: much data",
 		"problem validators n2: the validator bad is quarantined: trap", "warning admin n3 could not be checked: refused",
-		"warning clocks the clock of n2 is 3s ahead of that of n1")
+		"warning clocks the clock of n2 is 3s ahead of that of n1", "ok backup no backup is known yet")
 	if found.Worst() != Problem || found[:2].Worst() != Warning || (Findings{}).Worst() != OK {
 		t.Error("the worst state is wrong")
 	}
@@ -178,7 +178,7 @@ func TestStartingFrontendIsNoProblemJustAfterAStart(t *testing.T) {
 		checkProbes(&found, []Probe{
 			{ID: "n1", Vitals: Vitals{Time: now, Started: now.Add(-time.Hour), Frontends: []Frontend{{Name: "nats", State: state, LastError: "why"}}}},
 			{ID: "n2", Vitals: Vitals{Time: now, Started: otherStarted}},
-			{ID: "old release"},
+			{ID: "n3", Error: "refused"},
 		})
 		return found[:1]
 	}
@@ -208,7 +208,7 @@ func TestShortageThatStopsWritesIsAProblem(t *testing.T) {
 func TestDoctorBackup(t *testing.T) {
 	now := time.Now()
 	check := func(ages ...time.Duration) (found Findings) {
-		probes := []Probe{{ID: "old release"}, {ID: "new member", Vitals: Vitals{Time: now}}}
+		probes := []Probe{{ID: "n3", Error: "refused"}, {ID: "new member", Vitals: Vitals{Time: now}}}
 		for _, age := range ages {
 			probes = append(probes, Probe{Vitals: Vitals{Time: now, LastBackup: now.Add(-age)}})
 		}

@@ -15,7 +15,7 @@ const startTime = time.Minute
 // JustStarted reports whether a member has started within startTime. The frontends of all members may have waited for it,
 // because they need a quorum.
 func JustStarted(probes []Probe) bool {
-	return slices.ContainsFunc(probes, func(p Probe) bool { return p.complete() && p.Time.Sub(p.Started) < startTime })
+	return slices.ContainsFunc(probes, func(p Probe) bool { return p.Error == "" && p.Time.Sub(p.Started) < startTime })
 }
 
 // natsFrontend names the built-in publisher, which has a check of its own.

@@ -47,18 +47,6 @@ func ownerOfUse(use usage.Use) string {
 	return "what belongs to no user or space"
 }
 
-// uses returns the uses that a member reports. One of release 0.5.0 has only its holders.
-func (a *Accounts) uses() []usage.Use {
-	if a.NearLimit != nil {
-		return a.NearLimit
-	}
-	of := func(resource usage.Resource, h core.Holder) usage.Use {
-		return usage.Use{Resource: resource, User: cmp.Or(h.Name, hiddenName), Amount: h.Amount, Limit: h.Limit}
-	}
-	h := &a.Holders
-	return []usage.Use{of(usage.Sessions, h.Sessions), of(usage.Leases, h.Leases), of(usage.LeaseBytes, h.LeaseBytes)}
-}
-
 // checkLargestSpace names the space that fills a store that is nearly full.
 func checkLargestSpace(found *Findings, h core.Holders) {
 	store := usage.Use{Amount: h.Data, Limit: h.Space.Limit}
@@ -73,8 +61,7 @@ func checkLargestSpace(found *Findings, h core.Holders) {
 
 // hideOwners removes the names of users and spaces from the holders, and from a copy of the uses.
 func (a *Accounts) hideOwners() {
-	h := &a.Holders
-	h.Sessions.Name, h.Leases.Name, h.LeaseBytes.Name, h.Space.Name, h.SpaceOwner = "", "", "", "", ""
+	a.Holders.Space.Name, a.Holders.SpaceOwner = "", ""
 	a.NearLimit = slices.Clone(a.NearLimit)
 	for i := range a.NearLimit {
 		use := &a.NearLimit[i]
@@ -86,7 +73,7 @@ func (a *Accounts) hideOwners() {
 // It adds such uses that are near their limits, because a member reports only its fullest.
 func (p Probe) RedactedFor(user string, own []usage.Use) Probe {
 	shown := p.Redacted()
-	if p.Accounts.NearLimit == nil {
+	if p.Error != "" {
 		return shown
 	}
 	for i, use := range p.Accounts.NearLimit {

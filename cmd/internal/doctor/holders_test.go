@@ -34,15 +34,9 @@ func TestDoctorNamesEachOwnerOnceWithItsFullestMember(t *testing.T) {
 }
 
 func TestDoctorNamesWhoFillsTheStore(t *testing.T) {
-	ann := func(amount int64) core.Holder {
-		return core.Holder{Name: "ann", Amount: amount << 10, Limit: 100 << 10}
-	}
 	shop := core.Holder{Name: "shop", Amount: 50 << 10, Limit: 100 << 10}
 	for want, holders := range map[string]core.Holders{
-		"": {Sessions: ann(79), Leases: ann(79), LeaseBytes: ann(79), Space: shop, Data: 79 << 10},
-		"the user ann is at 80 % of its limit of sessions: 81920 of":             {Sessions: ann(80)},
-		"the user ann is at 80 % of its limit of leases":                         {Leases: ann(80)},
-		"the user ann is at 100 % of its limit of lease_bytes: 100 of 100 KiB":   {LeaseBytes: ann(100)},
+		"": {Space: shop, Data: 79 << 10},
 		"the space shop of ann is the largest in the store: it has 50 of 90 KiB": {Space: shop, SpaceOwner: "ann", Data: 90 << 10},
 	} {
 		probe := Probe{Vitals: Vitals{Serving: true, Accounts: Accounts{Holders: holders}}}

@@ -11,7 +11,7 @@ func TestDamageIsAProblemUntilItIsRepaired(t *testing.T) {
 		damage *Integrity
 		want   string
 	}{
-		{nil, "[]"}, // an earlier release
+		{nil, "[]"}, // the member has not answered
 		{&Integrity{}, "no member has found damage"},
 		{&Integrity{Found: 2, Last: "entry 7 is damaged"}, "n1 has repaired damage in its data directory (2 since its start): entry 7"},
 		{&Integrity{Found: 1, Unrepaired: []string{"entry 7 is damaged"}}, "n1 has not repaired its data directory yet: entry 7"},

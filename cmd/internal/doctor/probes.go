@@ -177,7 +177,7 @@ func checkWeakRules(found *Findings, probes []Probe) {
 func checkBackup(found *Findings, probes []Probe) {
 	var newest *Probe
 	for i := range probes {
-		if p := &probes[i]; p.complete() && (newest == nil || p.LastBackup.After(newest.LastBackup)) {
+		if p := &probes[i]; p.Error == "" && (newest == nil || p.LastBackup.After(newest.LastBackup)) {
 			newest = p
 		}
 	}
@@ -228,7 +228,7 @@ func warnOfExposedEtcd(found *Findings, prefix string) {
 
 // confirmAccess records the check of the access as passed, if it has no finding and every probe has the facts for it.
 func confirmAccess(found *Findings, probes []Probe) {
-	if !slices.ContainsFunc(probes, func(p Probe) bool { return !p.complete() || !p.Serving }) {
+	if !slices.ContainsFunc(probes, func(p Probe) bool { return p.Error != "" || !p.Serving }) {
 		found.okIfNone("access", "anonymous clients on other machines cannot change / or /grove")
 	}
 }

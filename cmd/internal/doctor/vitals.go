@@ -13,7 +13,7 @@ import (
 type Vitals struct {
 	Version    string    `json:"version"`
 	Instance   string    `json:"instance"` // identifies the server's process
-	Time       time.Time `json:"time"`     // of the server's clock; zero for release 0.2.0 and before, which lack most fields
+	Time       time.Time `json:"time"`     // of the server's clock
 	Started    time.Time `json:"started_at,omitzero"`
 	Serving    bool      `json:"serving"`
 	Warnings   []string  `json:"warnings,omitempty"`
@@ -23,7 +23,7 @@ type Vitals struct {
 
 	ContinuousBackups []ContinuousBackup `json:"continuous_backups,omitempty"`
 
-	Integrity     *Integrity `json:"integrity,omitempty"`      // nil for release 0.3.0 and before
+	Integrity     *Integrity `json:"integrity,omitempty"`      // nil if the member has not answered
 	DamagedModule bool       `json:"damaged_module,omitempty"` // a compiled validator was damaged in the last hour
 
 	Zxid int64 `json:"zxid,omitempty"`
@@ -31,7 +31,7 @@ type Vitals struct {
 	ChangeLog ChangeLog `json:"change_log,omitzero"`
 
 	Accounts Accounts `json:"accounts,omitzero"`
-	Logins   *Logins  `json:"logins,omitempty"` // nil for release 0.6.0 and before
+	Logins   *Logins  `json:"logins,omitempty"` // nil if the member has not answered
 
 	ClientCertificates []clientcerts.Certificate `json:"client_certificates,omitempty"` // in use at this member, and about to expire
 
@@ -48,7 +48,7 @@ type Vitals struct {
 
 	Providers []openid.State `json:"oidc_providers,omitempty"`
 
-	SharedHashes map[string]string `json:"shared_hashes,omitempty"` // only between members, see CompareSettings; nil for 0.9.0 and before
+	SharedHashes map[string]string `json:"shared_hashes,omitempty"` // only between members, see CompareSettings; the last release sends none
 }
 
 // Reload holds the outcome of the last reload of the configuration. It lacks the error, which can quote a password.
@@ -96,9 +96,6 @@ type Probe struct {
 
 	Vitals
 }
-
-// complete reports whether the member has answered with all fields.
-func (p *Probe) complete() bool { return p.Error == "" && !p.Time.IsZero() }
 
 // Starting reports whether a frontend of the member is starting.
 func (p Probe) Starting() bool {

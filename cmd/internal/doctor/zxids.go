@@ -12,7 +12,7 @@ const zxidsPerMilli = 1 << 10
 // warning, because it can last for months, and the operator cannot end it.
 func noteZxidLead(found *Findings, p *Probe) {
 	lead := time.UnixMilli(p.Zxid / zxidsPerMilli).Sub(p.Time)
-	if p.complete() && p.Zxid != 0 && lead > time.Minute {
+	if p.Zxid != 0 && lead > time.Minute {
 		help := fmt.Sprintf("restore a backup from before they jumped ahead only with --above %#x", p.Zxid)
 		found.add("zxids", OK, help, "the zxids are %s ahead of the clock", []any{span(lead)})
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/holdings"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -13,12 +12,6 @@ import (
 
 // The gate checks the limits of a user before the log, and from feature level 6 on Apply checks them again. A superuser has
 // none.
-
-// MaxUserLeases is the number of leases that one user may have.
-const MaxUserLeases = holdings.MaxUserLeases
-
-// MaxLeaseBytes returns the memory that the leases of one user may take, or 0 if the cluster has no memory limit.
-func (g *Gate) MaxLeaseBytes() int64 { return g.cfg.Capacity() / holdings.UserShare }
 
 // checkLeases refuses a new lease of a user that has too many.
 func (s *Session) checkLeases(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {

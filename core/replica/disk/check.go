@@ -26,7 +26,7 @@ var ErrDamaged = errors.New("log is damaged")
 // RecoveryAdvice tells the operator of a node with a damaged log what to do.
 const RecoveryAdvice = "A node must not continue without entries that it acknowledged. In a cluster: remove it with 'grove member " +
 	"remove', move its data folder away, and start it with --cluster.join. A single node: restore a backup with 'grove snapshot " +
-	"restore'. 'grove snapshot verify' and 'grove log dump' show what can still be read"
+	"restore'. 'grove backup verify' and 'grove log dump' show what can still be read"
 
 // checker reads the files of the log before raft-wal opens them. raft-wal looks at the last batch only, and takes the
 // first frame that makes no sense for the end of the log. After a write that a crash cut off, that is right: only the

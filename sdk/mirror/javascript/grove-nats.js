@@ -25,7 +25,7 @@ import { isDeepStrictEqual } from "node:util";
  * @property {number} [sequence]
  */
 /** @typedef {{ headers: Record<string, string>, body?: string, body_base64?: string }} FollowedMessage */
-/** @typedef {{ after: string, current?: boolean, messages: FollowedMessage[] }} Followed */
+/** @typedef {{ after: string, current: boolean, messages: FollowedMessage[] }} Followed */
 
 // The times are in milliseconds.
 const timeout = 3000; // of a request
@@ -220,7 +220,7 @@ async function load(source) {
     }
     if (page.next) subject = page.next;
     else if (page.follow || page.stream) return { start: page, nodes };
-    else throw new Refused("the server publishes without JetStream, or is too old for an account's copy");
+    else throw new Refused("the server publishes without JetStream");
   }
 }
 
@@ -237,9 +237,9 @@ async function* followAccount(source, copy) {
     request.after = after;
     for (const message of messages) copy.hold(message.headers, decode(message.body, message.body_base64));
     copy.open = BigInt(/^(\d+)-/.exec(after)?.[1] ?? 0);
-    const idle = messages.length === 0;
-    yield* copy.release(began, current ?? idle); // releases up to 0.8.0 do not send current
-    if (idle) await sleep(Math.max(0, began + pollTime - performance.now())); // the server answers at once while many requests wait
+    yield* copy.release(began, current);
+    // The server answers at once while many requests wait.
+    if (messages.length === 0) await sleep(Math.max(0, began + pollTime - performance.now()));
   }
 }
 

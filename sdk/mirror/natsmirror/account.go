@@ -1,7 +1,6 @@
 package natsmirror
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -30,7 +29,7 @@ type followRequest struct {
 type followReply struct {
 	refusal
 	After    string
-	Current  *bool // nil up to release 0.8.0, where only an empty reply confirms the copy
+	Current  bool
 	Messages []struct {
 		Headers map[string]string
 		Body    string
@@ -61,11 +60,10 @@ func (s *subtree) followAccount(ctx context.Context, conn *nats.Conn, subject st
 		if zxid, _, inside := strings.Cut(reply.After, "-"); inside {
 			s.open, _ = strconv.ParseInt(zxid, 10, 64)
 		}
-		idle := len(reply.Messages) == 0
-		if err := s.release(began, *cmp.Or(reply.Current, &idle)); err != nil {
+		if err := s.release(began, reply.Current); err != nil {
 			return err
 		}
-		if idle {
+		if len(reply.Messages) == 0 {
 			await(ctx, time.After(pollTime-time.Since(began))) // the server answers at once while many requests of the login wait
 		}
 	}

@@ -51,7 +51,7 @@ func Source(conn *nats.Conn, service string) mirror.Source {
 			return err
 		}
 		if start.Stream == "" && start.Follow == nil {
-			return fmt.Errorf("the server publishes without JetStream, or is too old for an account's copy: %w", sdk.CodeUnimplemented)
+			return fmt.Errorf("the server publishes without JetStream: %w", sdk.CodeUnimplemented)
 		}
 		s := &subtree{root: root, start: start, send: send}
 		if err := send(mirror.Update{Fresh: true, Changes: nodes, Zxid: start.Zxid, AsOf: s.clock.Next(began)}); err != nil {

@@ -231,7 +231,7 @@ async def _load(connection: Any, subject: str, root: str) -> tuple[dict[str, Any
             nodes[node["path"]] = _decode(node, "data")
         subject = page.get("next", "")
     if "stream" not in page and "follow" not in page:
-        raise Refused("the server publishes without JetStream, or is too old for an account's copy")
+        raise Refused("the server publishes without JetStream")
     return page, nodes
 
 
@@ -245,10 +245,10 @@ async def _follow_account(connection: Any, subject: str, copy: _Copy) -> AsyncGe
         for message in reply["messages"]:
             copy.hold(message["headers"], _decode(message, "body"))
         zxid, inside, _ = reply["after"].partition("-")
-        copy.open, idle = int(zxid) if inside else 0, not reply["messages"]
-        if update := copy.release(began, reply.get("current", idle)):  # releases up to 0.8.0 do not send current
+        copy.open = int(zxid) if inside else 0
+        if update := copy.release(began, reply["current"]):
             yield update
-        if idle:  # the server answers at once while many requests of the login wait
+        if not reply["messages"]:  # the server answers at once while many requests of the login wait
             await asyncio.sleep(began + POLL_TIME - time.monotonic())
 
 

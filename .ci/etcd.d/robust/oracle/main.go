@@ -44,7 +44,7 @@ func (d *difference) Error() string {
 func main() {
 	var o options
 	flag.StringVar(&o.grove, "grove", "grove", "the program of Grove; with \"\", a second etcd takes its place")
-	flag.StringVar(&o.release, "release", "", "an earlier release, which starts the cluster; the steps then upgrade it")
+	flag.StringVar(&o.release, "release", "", "the last release, which starts the cluster; the steps then upgrade it")
 	flag.StringVar(&o.etcd, "etcd", "etcd", "the program of etcd")
 	flag.StringVar(&o.dir, "dir", "", "the folder for the data and logs; those of a run that has failed stay")
 	flag.StringVar(&o.replay, "replay", "", "a file with the steps that a failure has printed, to take in place of random ones")

@@ -169,7 +169,7 @@ func (r *report) membership() {
 	}
 }
 
-// featureLevels writes lines that ZooKeeper does not have. 'grove member list' reads them.
+// featureLevels writes lines that ZooKeeper does not have.
 func (r *report) featureLevels() {
 	if r.levels.Cluster == 0 {
 		return

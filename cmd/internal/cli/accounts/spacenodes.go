@@ -20,7 +20,7 @@ func warnOfNodes(ctx context.Context, out *cli.Output, c *client.Client, s acces
 		fmt.Fprintf(out.Stderr, "note: %s has %d nodes, and their clients need a role from now on\n", s.Path, s.Nodes)
 	}
 	open := sdk.OpenACL()
-	if rootOpen { // from feature level 6 on, the server says so of etcd's private keys too
+	if rootOpen { // the server says so of etcd's private keys too
 		open = append(open, sdk.ACL{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "sasl", ID: "etcd-frontend"}})
 	}
 	closed, err := closedNodes(ctx, c, s.Path, open)

@@ -1,16 +1,12 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"regexp"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -159,8 +155,7 @@ func (p prober) awaitFrontends(ctx context.Context) []doctor.Probe {
 const headStart = time.Second
 
 // all returns a probe of each member that runs. The server of the report asks the others through the peer port, so their
-// admin ports may be closed to this machine. all reads those ports only for what is missing, as with members of an earlier
-// release, or if the first port is silent.
+// admin ports may be closed to this machine. all reads those ports only for what is missing, or if the first port is silent.
 func (p prober) all(ctx context.Context) []doctor.Probe {
 	running := slices.DeleteFunc(slices.Clone(p.report.Members), func(m zookeeper.MemberReport) bool { return m.Problem != "" })
 	probes, admin := make([]doctor.Probe, len(running)), p.admin(ctx)
@@ -281,17 +276,15 @@ func (p prober) other(ctx context.Context, m *zookeeper.MemberReport) doctor.Pro
 // readVitals reads the admin port of the server that sent a report. It returns the probes that the server has made of all
 // members, and the one of the server itself. Their clock offsets refer to the clock of this machine.
 func (p prober) readVitals(ctx context.Context, admin string, report *zookeeper.ClusterReport) (all []doctor.Probe, own doctor.Probe) {
-	offset, files, err := p.readMetrics(ctx, admin)
+	offset, err := p.readClock(ctx, admin)
+	if err == nil {
+		err = p.env.Admin.GetJSON(ctx, admin, "/vitals", &all)
+	}
 	if errors.Is(err, cli.ErrStarting) {
 		return nil, unchecked(report.Node, err)
 	}
 	if err != nil {
 		return nil, unchecked(report.Node, fmt.Errorf("its admin port: %w", cli.Fail(err)))
-	}
-	own = doctor.Probe{ID: report.Node, ClockOffset: offset}
-	if p.env.Admin.GetJSON(ctx, admin, "/vitals", &all) != nil { // release 0.2.0 has no such page
-		own.FileUsage = files
-		err = cmp.Or(p.env.Admin.GetJSON(ctx, admin, "/status", &own.Vitals), p.env.Admin.GetJSON(ctx, admin, "/validators", &own.Rules))
 	}
 	var whole []doctor.Probe // only a cluster with spaces needs the login, which a new one without a quorum cannot check
 	if len(all) > 0 && all[0].Partial && p.mayLogIn() && p.env.Admin.GetJSONWithLogin(ctx, admin, "/vitals", &whole) == nil {
@@ -302,35 +295,22 @@ func (p prober) readVitals(ctx context.Context, admin string, report *zookeeper.
 			own = all[i]
 		}
 	}
-	if err == nil && own.Instance != report.Instance {
-		err = fmt.Errorf("%s is the admin port of another server", admin)
-	}
-	if err != nil {
-		return nil, unchecked(report.Node, err)
+	if own.Instance != report.Instance {
+		return nil, unchecked(report.Node, fmt.Errorf("%s is the admin port of another server", admin))
 	}
 	return all, own
 }
 
-var metricLine = regexp.MustCompile(`(?m)^process_(open|max)_fds (\S+)$`)
-
-// readMetrics reads from /metrics how many files the server has open, and from the Date header how far its clock is ahead.
-func (p prober) readMetrics(ctx context.Context, address string) (clockOffset time.Duration, fileUsage float64, err error) {
+// readClock reads from the Date header how far the server's clock is ahead. /vitals would take too long for that.
+func (p prober) readClock(ctx context.Context, address string) (offset time.Duration, err error) {
 	start := time.Now()
 	response, err := p.env.Admin.Get(ctx, address, "/metrics")
 	if err != nil {
-		return 0, 0, err
+		return 0, err
 	}
 	defer response.Body.Close()
 	if at, err := http.ParseTime(response.Header.Get("Date")); err == nil {
-		clockOffset = at.Add(time.Second / 2).Sub(start.Add(time.Since(start) / 2))
+		offset = at.Add(time.Second / 2).Sub(start.Add(time.Since(start) / 2))
 	}
-	text, err := io.ReadAll(io.LimitReader(response.Body, cli.MaxAdminReply))
-	numbers := make(map[string]float64)
-	for _, match := range metricLine.FindAllStringSubmatch(string(text), -1) {
-		numbers[match[1]], _ = strconv.ParseFloat(match[2], 64) // an unreadable value counts as missing
-	}
-	if numbers["max"] > 0 {
-		fileUsage = numbers["open"] / numbers["max"]
-	}
-	return clockOffset, fileUsage, err
+	return offset, nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -37,8 +36,7 @@ func memberUpgradeCommand(env *cli.Env) *cobra.Command {
 			} else if err := levels.checkNewest(); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintln(env.Out.Stdout, levels)
-			return err
+			return env.Out.Print(levels.String(), map[string]any{"level": levels.Cluster, "members": levels.Members})
 		}),
 	}
 }
@@ -109,24 +107,16 @@ func (l featureLevels) obstacles(level int) (text string) {
 	return text
 }
 
-// fetchFeatureLevels takes the levels from the cluster report. Without a report, it sends the four-letter word conf to the
-// servers of --server in turn, until one reports the levels.
-func fetchFeatureLevels(ctx context.Context, conn *cli.Connection) (levels featureLevels, err error) {
-	if report, _, err := conn.ClusterReport(ctx); err == nil && report.Problem == "" && report.Level > 0 {
-		return levelsFromReport(report), nil
+// fetchFeatureLevels takes the levels from the cluster report.
+func fetchFeatureLevels(ctx context.Context, conn *cli.Connection) (featureLevels, error) {
+	report, _, err := conn.ClusterReport(ctx)
+	if err != nil {
+		return featureLevels{}, err
 	}
-	err = errors.New("the server does not tell the feature level: it runs the first release, or zookeeper.four_letter_words does not allow conf")
-	config, configErr := conn.ClientConfig()
-	if configErr != nil {
-		return levels, configErr
+	if report.Problem != "" {
+		return featureLevels{}, errors.New(cli.NotServingReason(report))
 	}
-	for _, address := range config.Servers {
-		report, _ := cli.FourLetterWord(ctx, config, address, "conf")
-		if levels, ok := parseLevels(report); ok {
-			return levels, nil
-		}
-	}
-	return levels, err
+	return levelsFromReport(report), nil
 }
 
 // levelsFromReport returns the feature levels in a cluster report.
@@ -136,22 +126,4 @@ func levelsFromReport(report *zookeeper.ClusterReport) featureLevels {
 		levels.Members[m.ID] = m.Level
 	}
 	return levels
-}
-
-// parseLevels reads the lines featureLevel=N and featureLevel.ID=N.
-func parseLevels(report string) (levels featureLevels, ok bool) {
-	levels.Members = make(map[string]int)
-	for line := range strings.Lines(report) {
-		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		level, err := strconv.Atoi(value)
-		if err != nil {
-			continue
-		}
-		if id, isMember := strings.CutPrefix(key, "featureLevel."); isMember {
-			levels.Members[id] = level
-		} else if key == "featureLevel" {
-			levels.Cluster, ok = level, true
-		}
-	}
-	return levels, ok
 }

@@ -73,12 +73,12 @@ func printRemarks(w io.Writer, view survey.Result) {
 	if silent := view.Silent(); len(silent) > 0 {
 		fmt.Fprintln(w, "no answer from", strings.Join(silent, ", "))
 	}
-	if view.Report.Problem == "" && view.Report.Level > 0 {
+	if view.Report.Problem == "" {
 		fmt.Fprintln(w, levelsFromReport(view.Report))
 	}
 }
 
-// listFromConfigNode lists the members in /zookeeper/config, for a server that sends no cluster report. It cannot tell
+// listFromConfigNode lists the members in /zookeeper/config, for ZooKeeper or a report without addresses. It cannot tell
 // their states, except which one leads.
 func listFromConfigNode(ctx context.Context, env *cli.Env, c *client.Client) error {
 	text, _, err := c.Get(ctx, membersPath)

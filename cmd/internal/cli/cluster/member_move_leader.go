@@ -36,7 +36,7 @@ func memberMoveLeaderCommand(env *cli.Env) *cobra.Command {
 	}
 }
 
-// moveLeader sends the request. An older release takes it for a change of the members, so its version never matches.
+// moveLeader sends the request. ZooKeeper takes it for a change of the members, so its version never matches.
 func moveLeader(ctx context.Context, c reconfigurer, id string) error {
 	failure, _, err := c.Reconfig(ctx, sdk.Reshape{Members: "leader=" + id, Version: math.MaxInt64})
 	if cause := errors.Unwrap(err); cause != nil {
@@ -44,7 +44,7 @@ func moveLeader(ctx context.Context, c reconfigurer, id string) error {
 	}
 	switch {
 	case errors.Is(err, sdk.CodeBadVersion), errors.Is(err, sdk.CodeBadArguments), errors.Is(err, sdk.CodeReconfigDisabled):
-		return errors.New("the server runs an older release, which does not support move-leader")
+		return errors.New("the server is not Grove, and does not support move-leader")
 	case errors.Is(err, sdk.CodeNoAuth):
 		return fmt.Errorf("%w: only an administrator or a user with the permission 'members' can transfer the leadership", err)
 	case err == nil && failure != "":

@@ -102,7 +102,7 @@ func (s *clusterStatus) addMember(view survey.Result, m *zookeeper.MemberReport,
 	if i := slices.IndexFunc(probes, func(p doctor.Probe) bool { return p.ID == m.ID }); i >= 0 {
 		p := &probes[i]
 		member.Version, member.DiskFree = p.Version, p.DiskFree
-		if !p.Started.IsZero() && !p.Time.IsZero() {
+		if !p.Started.IsZero() {
 			member.Uptime = new(int64(p.Time.Sub(p.Started).Seconds()))
 		}
 		if p.LastBackup.After(s.LastBackup) {

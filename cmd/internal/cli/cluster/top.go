@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"net/http"
 	"os"
 	"slices"
@@ -61,29 +62,20 @@ func topCommand(env *cli.Env) *cobra.Command {
 				return errors.New("--rows: must be at least 1")
 			}
 			if !cmd.Flags().Changed("all-members") {
-				o.all = !env.Out.JSON && !env.Admin.Explicit
-				if env.Out.JSON && (!env.Admin.Explicit || env.Conn.NamesServers()) {
-					noteOtherMembers(cmd.Context(), env)
-				}
+				o.all = !env.Admin.Explicit
+			}
+			if env.Out.JSON && !cmd.Flags().Changed("rows") {
+				o.rows = math.MaxInt
 			}
 			return cli.Fail(runTop(cmd.Context(), env, &o))
 		},
 	}
 	cmd.Flags().BoolVar(&o.once, "once", false, "print one list and end")
-	cmd.Flags().BoolVar(&o.all, "all-members", false, "count at all members; that is the default, except with --json or --admin")
+	cmd.Flags().BoolVar(&o.all, "all-members", false, "count at all members; that is the default, except with --admin")
 	cmd.Flags().DurationVar(&o.interval, "interval", 2*time.Second, "count for this time before each list")
-	cmd.Flags().IntVar(&o.rows, "rows", 15, "most rows in each table")
+	cmd.Flags().IntVar(&o.rows, "rows", 15, "most rows in each table; --json has all rows by default")
 	cmd.Flags().StringVar(&o.sort, "sort", "requests", "order of the clients: by requests, bytes or latency")
 	return cmd
-}
-
-// noteOtherMembers says that only one member counts, if the cluster has several.
-func noteOtherMembers(ctx context.Context, env *cli.Env) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	if report, _, _ := env.Conn.ClusterReport(ctx); report != nil && len(report.Members) > 1 {
-		env.Out.Notef("note: counted at only 1 of %d members; --all-members counts at all", len(report.Members))
-	}
 }
 
 func runTop(ctx context.Context, env *cli.Env, o *topOptions) error {
@@ -198,17 +190,18 @@ func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.D
 	case http.StatusUnauthorized:
 		return top, errors.New("top takes only an administrator's login; 'grove space list' shows the writes of your spaces")
 	case http.StatusNotFound:
-		return top, errors.New("this is not an admin port (listen.admin), or the server belongs to an earlier release, which cannot count requests")
+		return top, errors.New("this is not an admin port (listen.admin)")
 	}
 	return top, fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
 }
 
 // printTop prints one list. On a terminal, it replaces the previous list.
 func printTop(out *cli.Output, top *clusterTop, o *topOptions) error {
+	slices.SortStableFunc(top.Clients, topOrders[o.sort])
 	if out.JSON {
+		top.Clients, top.Paths = top.Clients[:min(o.rows, len(top.Clients))], top.Paths[:min(o.rows, len(top.Paths))]
 		return out.PrintJSON(top)
 	}
-	slices.SortStableFunc(top.Clients, topOrders[o.sort])
 	var text bytes.Buffer
 	if file, ok := out.Stdout.(*os.File); ok && !o.once && !cli.IsRedirected(file) {
 		text.WriteString("\x1b[H\x1b[J") // move the cursor to the upper left corner and clear the screen

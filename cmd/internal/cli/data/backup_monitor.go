@@ -48,8 +48,6 @@ func tellBackupServer(ctx context.Context, env *cli.Env, request core.BackupRequ
 		switch {
 		case err != nil:
 			return fmt.Errorf("%w: %w", backup.ErrServer, err)
-		case strings.HasPrefix(reply.Error, "a backup has no step"):
-			return errors.New("the server's release is too old for this command: upgrade the server")
 		case reply.Error != "":
 			return errors.New(reply.Error)
 		}

@@ -42,7 +42,7 @@ func backupRescueCommand(env *cli.Env) *cobra.Command {
 			"First check with 'grove status', from where the clients are, that no member serves. 'grove manual rescue' has the steps.\n" +
 			"Rescue exactly one member: two rescued members are two clusters, and both serve clients.\n\n" +
 			"The old members stop serving permanently when they reach the rescued member at its old peer address. You must fence\n" +
-			"members that cannot reach it, or that run release 0.6.0 or earlier. To rehearse, use 'grove backup restore' instead.",
+			"members that cannot reach it. To rehearse, use 'grove backup restore' instead.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("config") && file == "" { // a variable of a script is not set
 				return cli.UsageError(errors.New("--config is empty"))
@@ -166,8 +166,7 @@ func describeLastWrite(id string, at time.Time) string {
 func rescueWarnings(self cluster.Member, pods *cluster.StatefulSet) []string {
 	warnings := []string{
 		"rescue exactly one member: a second rescued member is a second cluster, which grants the same locks",
-		fmt.Sprintf("old members retire only when they reach %s at %s: fence by hand those that cannot, "+
-			"and those that run release 0.6.0 or earlier", self.ID, self.Addr),
+		fmt.Sprintf("old members retire only when they reach %s at %s: fence by hand those that cannot", self.ID, self.Addr),
 		leaseWarning,
 	}
 	if pods != nil {

@@ -158,8 +158,8 @@ func requestStep(ctx context.Context, request core.MigrationRequest, send func(c
 // stepDone reports whether the states before and after a request show that the cluster has done it.
 func stepDone(request core.MigrationRequest, before, after core.MigrationReply) bool {
 	switch request.Do {
-	case "start": // release 0.2.0 does not count the starts
-		return after.From == request.From && (after.Starts > before.Starts || after.Starts == 0)
+	case "start":
+		return after.From == request.From && after.Starts > before.Starts
 	case "finish":
 		return after.Phase == "serving" || after.Phase == "closed"
 	}

@@ -1,7 +1,6 @@
 package data
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/data/migration"
-	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
@@ -21,29 +19,8 @@ func snapshotCommand(env *cli.Env) *cobra.Command {
 		Use:   "snapshot",
 		Short: "Import data from ZooKeeper or Keeper, or export data for ZooKeeper or etcd",
 		Long: "Convert data from and to the files of a ZooKeeper server, with 'restore --zookeeper' and 'export --zookeeper'.\n" +
-			"'export --etcd' writes a snapshot for etcd.\n\n" +
-			"For backups, use 'grove backup'. 'snapshot save', 'inspect', 'verify' and 'restore FILE' are older forms of its commands,\n" +
-			"which exit with status 1 after every failure.",
-	}, snapshotSaveCommand(env), snapshotInspectCommand(env), snapshotVerifyCommand(env), snapshotRestoreCommand(env), snapshotExportCommand(env.Out))
-}
-
-func snapshotSaveCommand(env *cli.Env) *cobra.Command {
-	var dir string
-	var keys *keyFlags
-	cmd := &cobra.Command{
-		Use: "save FILE", Hidden: true, // duplicates 'grove backup'
-		Short: "Save the data directory of a stopped server, as 'grove backup save --data' does", Args: cli.RangeArgs(1, 1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			err := saveFolder(cmd.Context(), env, dir, args[0], keys, false)
-			if err != nil && !cmd.Flags().Changed("data") {
-				err = fmt.Errorf("%w; 'grove backup save FILE' backs up a running cluster", err)
-			}
-			return cli.Fail(err)
-		},
-	}
-	dataFlag(cmd, &dir, stoppedFolderUsage)
-	keys = addKeyFlags(cmd).toSave()
-	return cmd
+			"'export --etcd' writes a snapshot for etcd. For backups, use 'grove backup'.",
+	}, snapshotRestoreCommand(env), snapshotExportCommand(env.Out))
 }
 
 const stoppedFolderUsage = "data `DIR` of the stopped server"
@@ -53,47 +30,6 @@ func dataFlag(cmd *cobra.Command, dir *string, usage string) {
 	cmd.Flags().StringVar(dir, "data", config.Default().DataDir, usage)
 }
 
-func snapshotInspectCommand(env *cli.Env) *cobra.Command {
-	var keys *keyFlags
-	cmd := &cobra.Command{
-		Use: "inspect FILE|DIR", Hidden: true, // duplicates 'grove backup'
-		Short: "Print what is in a backup or a data directory, as 'grove backup verify' does", Args: cli.RangeArgs(1, 1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			from, err := openSource(cmd.Context(), env, args[0], keys)
-			if err != nil {
-				return cli.Fail(err)
-			}
-			return cli.Fail(errors.Join(inspect(env.Out, from)))
-		},
-	}
-	keys = addKeyFlags(cmd).toRead()
-	return cmd
-}
-
-func snapshotVerifyCommand(env *cli.Env) *cobra.Command {
-	var keys *keyFlags
-	cmd := &cobra.Command{
-		Use: "verify FILE|DIR", Hidden: true, // duplicates 'grove backup'
-		Short: "Check a backup or a data directory for damage, and print one line", Args: cli.RangeArgs(1, 1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			from, err := openSource(cmd.Context(), env, args[0], keys)
-			if err != nil {
-				return cli.Fail(err)
-			}
-			if from.IsSeries() {
-				return cli.Fail(errors.Join(inspect(env.Out, from)))
-			}
-			report, err := from.Inspect()
-			if err := cmp.Or(err, report.Whole()); err != nil {
-				return cli.Fail(err)
-			}
-			return cli.Fail(env.Out.Print(from.Name+" is not damaged: "+report.Summary(), report))
-		},
-	}
-	keys = addKeyFlags(cmd).toRead()
-	return cmd
-}
-
 func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 	out := env.Out
 	var dir, node, list, keeper string
@@ -101,23 +37,20 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 	var from migration.Source
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use:   "restore FILE | --zookeeper DIR | --keeper HOST:PORT",
-		Short: "Restore a saved file, or the data of ZooKeeper or Keeper, into an empty data directory",
-		Long: "Restore a saved file into an empty data directory. The server that starts with the directory is a new cluster alone.\n\n" +
-			"To restore a cluster, restore the same file on each member, with the same --members, and start them with the\n" +
+		Use:   "restore {--zookeeper DIR | --keeper HOST:PORT}",
+		Short: "Restore the data of ZooKeeper or Keeper into an empty data directory",
+		Long: "Restore the data of ZooKeeper or Keeper into an empty data directory. The server that starts with the directory is a new\n" +
+			"cluster alone.\n\n" +
+			"To restore a cluster, restore the same data on each member, with the same --members, and start them with the\n" +
 			"same list in cluster.members.\n\n" +
 			"With --zookeeper, the data come from a stopped ZooKeeper server: nodes, sessions and quotas. 'grove manual migration-reference'\n" +
 			"shows how to move an ensemble. With --keeper, they come from a running ClickHouse Keeper whose clients have stopped.",
-		Args: func(cmd *cobra.Command, args []string) error {
-			files := 1
-			if from.Data != "" || keeper != "" {
-				files = 0
-			}
-			return cli.RangeArgs(files, files)(cmd, args)
-		},
-		PreRunE: func(*cobra.Command, []string) (err error) {
+		PreRunE: func(_ *cobra.Command, args []string) (err error) {
 			if from.Data == "" && from.Logs != "" {
 				return errors.New("restore: --zookeeper-logs needs --zookeeper")
+			}
+			if len(args) > 0 || from.Data == "" && keeper == "" {
+				return errors.New("restore: give --zookeeper DIR or --keeper HOST:PORT, and no argument; for a backup, use 'grove backup restore'")
 			}
 			if from.Data != "" && keeper != "" {
 				return errors.New("restore: --zookeeper and --keeper are both given: use one of them")
@@ -127,19 +60,11 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 			}
 			return (&restoreTarget{dir: dir, node: node, list: list, members: members}).checkServer(keys.config)
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			if keeper != "" {
 				return cli.Fail(restoreKeeper(cmd.Context(), env, keeper, dir, node, members, keys))
 			}
-			if from.Data != "" {
-				return cli.Fail(restoreZooKeeper(cmd.Context(), out, from, dir, node, members, keys))
-			}
-			target := &restoreTarget{dir: dir, node: node, list: list, members: members}
-			source, _, err := restoreFolder(cmd.Context(), env, args[0], offline.Moment{}, 0, target, keys, false)
-			if err == nil {
-				printWarnings(out, lostProtection(source, target))
-			}
-			return cli.Fail(err)
+			return cli.Fail(restoreZooKeeper(cmd.Context(), out, from, dir, node, members, keys))
 		},
 	}
 	cmd.Flags().StringVar(&from.Data, "zookeeper", "", "`DIR` with the snapshots of a stopped ZooKeeper server (its dataDir)")

@@ -110,7 +110,7 @@ func (c consumerClient) request(ctx context.Context, verb string, which consumer
 	msg, err := c.conn.RequestWithContext(ctx, c.service+".consumer."+verb, body)
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
-		return fmt.Errorf("%w: the server needs a release after 0.5.0, nats.jetstream, and the nats.service of --service", err)
+		return fmt.Errorf("%w: the server needs nats.jetstream, and the nats.service of --service", err)
 	case err != nil:
 		return err
 	case msg.Header.Get(micro.ErrorHeader) != "":

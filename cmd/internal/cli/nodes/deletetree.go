@@ -28,8 +28,7 @@ func deleteTree(ctx context.Context, out *cli.Output, c *client.Client, root str
 	return err
 }
 
-// suggestSplit adds --split to the refusal of a rule. A server tries the deletes one by one only within limits, and up to
-// release 0.5.0 not at all.
+// suggestSplit adds --split to the refusal of a rule. A server tries the deletes one by one only within limits.
 func suggestSplit(err error) error {
 	if refusal, ok := errors.AsType[*sdk.Refusal](err); ok && refusal.Validator != "" {
 		return fmt.Errorf("%w (nothing is deleted; with --split the nodes go one by one, as far as the rules accept that)", err)

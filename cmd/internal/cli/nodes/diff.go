@@ -104,6 +104,12 @@ func diffVersions(ctx context.Context, out *cli.Output, c *client.Client, path s
 	if err != nil {
 		return false, adviseNumber(err)
 	}
+	if out.JSON {
+		sides := changesJSON([]history.Change{compared.From, compared.To})
+		return !compared.Equal, out.PrintJSON(map[string]any{
+			"path": path, "from": sides[0], "to": sides[1], "equal": compared.Equal, "text": compared.Text, "diff": compared.Diff,
+		})
+	}
 	return !compared.Equal, printComparison(out.Stdout, path, compared)
 }
 

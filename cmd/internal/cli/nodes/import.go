@@ -66,7 +66,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
 			warnOfUselessEntries(env.Out.Stderr, nodes)
-			options := subtree.Options{OnlyNew: !overwrite, FromFile: true, ACL: acl, SkipRefused: skipRefused}
+			options := subtree.Options{OnlyNew: !overwrite, ACL: acl, SkipRefused: skipRefused}
 			options.Guarded = dryRun || reviewed != ""
 			write := cli.SubtreeWriter{Copy: subtree.Copy{Options: options, Nodes: nodes}, DryRun: dryRun, Quiet: true, Reviewed: reviewed}
 			write.Guards, write.AllowNewReaders = protection.OfFile(text, nodes), allowNewReaders

@@ -61,10 +61,15 @@ func listChildren(ctx context.Context, out *cli.Output, nodes *cli.PrivateNodes,
 		return refusal
 	}
 	slices.Sort(names)
-	err = out.PrintList(names, struct {
-		Path     string   `json:"path"`
-		Children []string `json:"children"`
-	}{path, append([]string{}, names...)})
+	listed := struct {
+		Path     string    `json:"path"`
+		Children []string  `json:"children"`
+		Stat     *statJSON `json:"stat,omitempty"`
+	}{Path: path, Children: append([]string{}, names...)}
+	if withStat && refusal == nil {
+		listed.Stat = new(statJSON(stat))
+	}
+	err = out.PrintList(names, listed)
 	if err != nil || refusal != nil || !withStat || out.JSON {
 		return cmp.Or(err, refusal)
 	}

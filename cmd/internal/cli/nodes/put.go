@@ -25,7 +25,7 @@ func putCommand(env *cli.Env) *cobra.Command {
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			stat, err := put(ctx, c, args[0], data.data)
 			if errors.Is(err, sdk.CodeUnimplemented) {
-				return fmt.Errorf("%w; put needs a Grove cluster at feature level 3 or higher, so use create or set", err)
+				return fmt.Errorf("%w; ZooKeeper has no put, so use create or set", err)
 			}
 			if err != nil {
 				return data.explain(err)

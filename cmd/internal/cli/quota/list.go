@@ -56,18 +56,13 @@ func (n numbers) get(key string) *int64 {
 }
 
 func listCommand(env *cli.Env) *cobra.Command {
-	var withSpaces bool
 	cmd := &cobra.Command{
 		Use: "list", Short: "Print the quotas of subtrees and spaces, and how much of each is used", Args: cli.RangeArgs(0, 0),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 			reports, err := list(ctx, c)
 			subtrees := len(reports)
-			if err == nil && (withSpaces || !env.Out.JSON) {
+			if err == nil {
 				reports, err = appendSpaces(ctx, c, reports)
-			} else if err == nil {
-				if omitted, _ := appendSpaces(ctx, c, nil); len(omitted) > 0 { // the list is complete without this note
-					env.Out.Notef("note: --spaces adds the quotas of spaces")
-				}
 			}
 			if err == nil {
 				err = warnIfSoft(ctx, env.Out, c)
@@ -89,7 +84,7 @@ func listCommand(env *cli.Env) *cobra.Command {
 			})
 		}),
 	}
-	cmd.Flags().BoolVar(&withSpaces, "spaces", false, "with --json, also print the quotas of spaces, as the table does")
+	cmd.Flags().Bool("spaces", false, "has no effect: the list always has the quotas of spaces")
 	return cmd
 }
 

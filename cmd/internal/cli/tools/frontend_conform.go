@@ -72,7 +72,7 @@ func addEntryFlags(cmd *cobra.Command, entry *conform.Entry) {
 	cmd.Flags().StringArrayVar(&entry.Grant, "grant", nil, "`GRANT` of the frontend, as in its entry; may be repeated (default: all nodes)")
 }
 
-// frontendHostCommand is the other end of plugintest. Tests built with any release call it, so its flags stay.
+// frontendHostCommand is the other end of plugintest. Compiled tests of plugins call it, so its flags stay.
 func frontendHostCommand(out *cli.Output) *cobra.Command {
 	var logins []string
 	var loginRequired bool

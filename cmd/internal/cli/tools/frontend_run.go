@@ -97,9 +97,9 @@ func askFrontends(ctx context.Context, c *client.Client, request core.FrontendRe
 	case err == nil:
 		err = json.Unmarshal([]byte(text), &reply)
 	case errors.Is(err, sdk.CodeBadArguments), errors.Is(err, sdk.CodeReconfigDisabled), errors.Is(err, sdk.CodeUnimplemented):
-		err = errors.New("no member was asked, because the server runs release 0.2.0 or older: name a newer member with --server")
+		err = errors.New("no member was asked, because the server is not Grove: name a member with --server")
 	case errors.Is(err, sdk.CodeNoAuth) && request.Do == "list":
-		err = fmt.Errorf("%w: log in with --user, --token or --auth, or name a member newer than release 0.2.0 with --server", err)
+		err = fmt.Errorf("%w: log in with --user, --token or --auth", err)
 	case errors.Is(err, sdk.CodeNoAuth):
 		err = fmt.Errorf("%w: only an administrator or a user with the permission 'members' can do this: log in as one with --user or --token", err)
 	}

@@ -57,7 +57,7 @@ silent, members differ, or a server passes the limit. It implies --nats and --fa
 --crowd adds sessions with TLS and passwords to --whole, and --write-rate lets them write. The run then also fails if
 kill, stop or new-key ends one of these sessions, or if kill or stop disconnects a client of another server.
 
---previous names the program of an earlier release. The cluster then starts with that release. The command upgrades
+--previous names the program of the last release. The cluster then starts with that release. The command upgrades
 and downgrades all nodes, one after the other, and prints the longest time without an acknowledged write. After
 that, each node that restarts changes to the other release. With --previous-nodes, no node changes its release.`
 
@@ -106,7 +106,7 @@ func soakCommand(out *cli.Output) *cobra.Command {
 	flags.IntVar(&config.GoMaxProcs, "gomaxprocs", 0, "GOMAXPROCS of the servers, without their frontends")
 	flags.BoolVar(&config.Load, "load", false, "with --nats, write as fast as possible too, and check that consumers which come late get every write")
 	flags.BoolVar(&config.Part, "partitions", false, "also cut the network between servers; this needs root, and creates network namespaces")
-	flags.StringVar(&config.Previous, "previous", "", "`PROGRAM` of an earlier release, to test a rolling upgrade too")
+	flags.StringVar(&config.Previous, "previous", "", "`PROGRAM` of the last release, to test a rolling upgrade too")
 	flags.IntVar(&config.PreviousNodes, "previous-nodes", 0, "servers that run the program of --previous all the time, while the others run this one")
 	flags.StringSliceVar(&config.Faults, "faults", nil, "`NAMES` of the faults to make, with commas between them, or all")
 	flags.StringVar(&config.Dir, "dir", "", "`DIR` for data and logs (default: a temporary one, which is deleted if the test succeeds)")

@@ -16,7 +16,7 @@ import (
 // The names of the files in a DatedFolder have these layouts.
 const (
 	datedLayout  = "2006-01-02T150405Z.grove" // in UTC
-	scriptLayout = "2006-01-02T150405.grove"  // in local time, from the nightly script of releases up to 0.5.0
+	scriptLayout = "2006-01-02T150405.grove"  // in local time, from a script that calls 'grove backup save FILE'
 )
 
 // DatedFolder is a folder of 'grove backup save --keep', in which each backup is named after its time.

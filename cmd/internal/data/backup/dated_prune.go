@@ -16,8 +16,8 @@ type Retention struct {
 	KeepFor time.Duration // and all files that are younger
 }
 
-// covers reports whether the retention applies to the backup of a name. The nightly script of earlier releases deleted its
-// files by their age, and --keep has always left them alone.
+// covers reports whether the retention applies to the backup of a name. A script's files with a local time expire only by
+// their age, so --keep leaves them alone.
 func (r Retention) covers(name string) bool {
 	return r.KeepFor > 0 || strings.HasSuffix(name, "Z.grove")
 }

@@ -81,7 +81,7 @@ func Open(ctx context.Context, c Session, progress subtree.Progress) (*subtree.C
 		return nil, err
 	}
 	if !cluster.TellsKinds() {
-		return nil, fmt.Errorf("this needs a Grove cluster at feature level 3 or higher: %w", sdk.CodeUnimplemented)
+		return nil, fmt.Errorf("this needs a Grove cluster: %w", sdk.CodeUnimplemented)
 	}
 	cluster.Progress = progress
 	return cluster, nil

@@ -45,7 +45,7 @@ func restoredWarning(into string) string {
 const undoLogName = "tmp/undo" // in the state directory
 
 // undoLog returns the name of the undo log. The log exists while the directory may contain changes that have not passed the
-// check. It lies among the temporary files, so that a release without checks deletes it together with the saved entries.
+// check. It lies among the temporary files, with the saved entries.
 func (d *directory) undoLog() string { return path.Join(d.state, undoLogName) }
 
 // saved returns the name of the old entry of a step.

@@ -44,7 +44,7 @@ func (c *Cluster) rewinds(h *Head) bool {
 }
 
 // ByCluster groups the backups of a folder, which come oldest first. The id is not enough: a server keeps it when it
-// starts on an old copy of its folder, and so does a cluster of a release up to 0.3.0 that comes up empty.
+// starts on an old copy of its folder, and an id that derives from the members recurs when the cluster comes up empty.
 func ByCluster(backups []Stored) (clusters []*Cluster) {
 	latest, count := make(map[string]*Cluster), make(map[string]int) // by id
 	for _, b := range backups {

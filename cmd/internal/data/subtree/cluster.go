@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/retry"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -27,7 +26,7 @@ type Cluster struct {
 
 	client Session
 	logins []client.Credential
-	kinds  bool // the server has sdk.OpGetNode
+	kinds  bool // the server is Grove, which has sdk.OpGetNode and more operations
 }
 
 // Open finds out which operations the server has. The logins are those of the client.
@@ -96,21 +95,6 @@ func (c *Cluster) get(ctx context.Context, path string) (*Live, error) {
 	n.Sequence = int64(uint32(stat.Cversion+stat.NumChildren) / 2) // cversion counts creates and deletes
 	n.ACL, _, err = c.client.GetACL(ctx, path)
 	return n, err
-}
-
-// raisesSequences reports whether the cluster has sdk.OpRaiseSequence. It asks with a request that changes nothing.
-func (c *Cluster) raisesSequences(ctx context.Context, path string) (has bool, err error) {
-	if !c.kinds {
-		return false, nil
-	}
-	err = timeout.Step(ctx, func(ctx context.Context) error {
-		return retry.IfLost(ctx, func() error {
-			r, err := c.client.Do(ctx, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRaiseSequence, Path: path}}})
-			has = err == nil && len(r.Multi) == 1 && r.Multi[0].Code != sdk.CodeUnimplemented
-			return err
-		})
-	})
-	return has, err
 }
 
 // send makes one write, and returns the results of a multi. A write of a rule waits for a compiler, so it has no timeout.

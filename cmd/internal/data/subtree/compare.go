@@ -21,8 +21,7 @@ type Options struct {
 
 	SkipRefused bool // Write makes all changes that the rules accept, including deletes
 
-	FromFile bool      // the plan warns if nodes without an ACL inherit one that is not open
-	ACL      []sdk.ACL // of new nodes for which the copy has none; nil: that of their parent
+	ACL []sdk.ACL // of new nodes for which the copy has none; nil: that of their parent
 
 	Guarded     bool // a write fails if another client has written, or deleted and created, the node since the plan has read it
 	KeepPrivate bool // the plan warns of new nodes that are more open than their parents

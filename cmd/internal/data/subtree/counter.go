@@ -16,29 +16,22 @@ const cycleName = ".grove-counter"
 
 // planCounters returns the steps that raise the counters which the creates leave too low. For a cluster without
 // sdk.OpRaiseSequence it adds them to cycled instead.
-func (p *Plan) planCounters(ctx context.Context, pairs []*pair) (steps []Step, err error) {
+func (p *Plan) planCounters(pairs []*pair) (steps []Step) {
 	low := slices.DeleteFunc(slices.Clone(pairs), func(n *pair) bool {
 		has, wants := n.sequences()
 		return has >= wants
 	})
-	if len(low) == 0 {
-		return nil, nil
-	}
-	direct, err := p.cluster.raisesSequences(ctx, low[0].path)
-	if err != nil {
-		return nil, err
-	}
 	budget := int64(maxCycles)
 	for _, n := range low {
 		has, wants := n.sequences()
 		step := Step{Do: "counter", Path: n.path, node: n}
 		switch {
-		case direct:
+		case p.cluster.kinds:
 			n.needs |= sdk.PermCreate
 			step.ops = []sdk.Op{{Kind: sdk.OpRaiseSequence, Path: n.path, Sequence: wants}}
 			steps = append(steps, step)
 		case wants-has > budget:
-			p.leaveCounter(n, "only Grove at feature level 3 can raise it so far")
+			p.leaveCounter(n, "only Grove can raise it so far")
 		default:
 			n.needs |= sdk.PermCreate | sdk.PermDelete
 			child := sdk.JoinPath(n.path, cycleName)
@@ -49,7 +42,7 @@ func (p *Plan) planCounters(ctx context.Context, pairs []*pair) (steps []Step, e
 			p.cycled = append(p.cycled, step)
 		}
 	}
-	return steps, nil
+	return steps
 }
 
 // leaveCounter records that a counter stays too low. That is only a warning if the copy has not said what it should be.

@@ -50,8 +50,6 @@ func DeleteAtOnce(ctx context.Context, c Session, root string) error {
 		return nil
 	case cluster.ExceedsLimit(err):
 		return ErrNotAtOnce
-	case errors.Is(err, sdk.CodeUnimplemented): // the feature level is too low
-		return cluster.deleteByMulti(ctx, root)
 	}
 	return err
 }

@@ -14,11 +14,11 @@ import (
 	"github.com/grove-coordination/grove/sdk/clienttest"
 )
 
-// belowLevel3 is a session of a cluster that knows deleteTree, and may not use it yet.
-type belowLevel3 struct{ Session }
+// withoutDeleteTree is a session of a server that has neither getNode nor deleteTree.
+type withoutDeleteTree struct{ Session }
 
-func (s belowLevel3) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
-	if op.Kind == sdk.OpDeleteTree {
+func (s withoutDeleteTree) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	if op.Kind == sdk.OpGetNode || op.Kind == sdk.OpDeleteTree {
 		return sdk.Result{}, sdk.CodeUnimplemented
 	}
 	return s.Session.Do(ctx, op)
@@ -28,7 +28,7 @@ func (s belowLevel3) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 func TestDeleteIsAllOrNothing(t *testing.T) {
 	for kind, remove := range map[sdk.OpKind]func(scene) error{
 		sdk.OpDeleteTree: func(s scene) error { return DeleteAtOnce(s.t.Context(), s.client, "/app") },
-		sdk.OpMulti:      func(s scene) error { return DeleteAtOnce(s.t.Context(), belowLevel3{s.client}, "/app") },
+		sdk.OpMulti:      func(s scene) error { return DeleteAtOnce(s.t.Context(), withoutDeleteTree{s.client}, "/app") },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := start(t)
@@ -92,7 +92,7 @@ func TestSubtreeForWhichARuleReadsTooMuch(t *testing.T) {
 		if _, err := s.client.Create(t.Context(), "/grove/validators/r", []byte(rule), sdk.ModePersistent, nil); err != nil {
 			t.Fatal(err)
 		}
-		for _, c := range []Session{s.client, belowLevel3{s.client}} {
+		for _, c := range []Session{s.client, withoutDeleteTree{s.client}} {
 			if err := DeleteAtOnce(t.Context(), c, "/app"); !errors.Is(err, ErrNotAtOnce) {
 				t.Errorf("%T: %v", c, err)
 			}
@@ -129,7 +129,6 @@ func TestOnlyALimitSplitsADelete(t *testing.T) {
 		}{
 			{sdk.CodeTooLarge, true},
 			{sdk.CodeOperationTimeout, true},
-			{because("the history of so many deletes does not fit the memory below feature level 5: run"), true},
 			{because("the transaction is too large for the rule: split it (a cause)"), true},
 			{because(`validator failed: validator "r": fuel exhausted: 10000000`), true},
 			{because(`validator failed: validator "r": write is too large for the module`), true},

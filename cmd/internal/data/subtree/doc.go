@@ -4,7 +4,7 @@
 //
 // [Cluster.Plan] compares the copy with the cluster, and lists the writes. [Plan.Write] makes them, and [Plan.Try] lets the
 // server judge them without applying them. Both use ordinary writes, so permissions, validators and quotas apply. The
-// cluster may also be ZooKeeper, or Grove below feature level 3.
+// cluster may also be ZooKeeper.
 //
 // [Cluster.ReadAtOnce] reads a subtree at one instant, for export, cp and diff, also in the HTTP API.
 //

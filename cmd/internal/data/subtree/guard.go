@@ -1,9 +1,7 @@
 package subtree
 
 import (
-	"context"
 	"fmt"
-	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -14,21 +12,15 @@ type guards uint8
 const (
 	noGuards  guards = iota
 	byVersion        // which repeats after a delete and a create
-	byZxid           // which needs feature level 3
+	byZxid           // which ZooKeeper lacks
 )
 
 // chooseGuards finds the best check that the cluster has.
-func (p *Plan) chooseGuards(ctx context.Context, pairs []*pair) error {
+func (p *Plan) chooseGuards() {
 	p.guards = byVersion
-	i := slices.IndexFunc(pairs, (*pair).isOverwritten)
-	if i < 0 {
-		return nil
-	}
-	level3, err := p.cluster.raisesSequences(ctx, pairs[i].path)
-	if level3 {
+	if p.cluster.kinds {
 		p.guards = byZxid
 	}
-	return err
 }
 
 func (p *pair) isOverwritten() bool { return p.change == set || p.change == replace }

@@ -161,8 +161,8 @@ func readField(fields map[string]any, key string, decode func(any) error) error 
 	return nil
 }
 
-// tabBlock matches the beginning of a text whose first character is a tab, as release 0.2.0 exported it. The parser needs to
-// be told the indentation of such a block.
+// tabBlock matches the beginning of a text whose first character is a tab, without an indentation indicator. The
+// parser needs to be told the indentation of such a block.
 var tabBlock = regexp.MustCompile(`(?m)^(  data: \|)([-+]?\r?\n    \t)`)
 
 // readYAML reads every document of a text.

@@ -2,19 +2,15 @@ package subtree
 
 import (
 	"errors"
-	"strings"
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// historyLimit begins the reason of a server whose history has no room for a write.
-const historyLimit = "the history of so many deletes does not fit the memory"
-
 // ExceedsLimit reports whether the server has surely not applied a transaction, for a cause that smaller ones may avoid.
 func (c *Cluster) ExceedsLimit(err error) bool {
-	if refusal, ok := errors.AsType[*sdk.Refusal](err); ok && (admit.ExceedsLimit(refusal.Reason) || strings.HasPrefix(refusal.Reason, historyLimit)) {
+	if refusal, ok := errors.AsType[*sdk.Refusal](err); ok && admit.ExceedsLimit(refusal.Reason) {
 		return true
 	}
 	// Grove answers so if the nodes that a rule reads keep changing. Other servers may apply such a write later.

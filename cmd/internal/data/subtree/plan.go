@@ -95,14 +95,10 @@ func (c *Cluster) Plan(ctx context.Context, nodes []Node, options Options) (*Pla
 		plan.warnOfOpenNodes(all.pairs[:len(nodes)])
 	}
 	if options.Guarded {
-		if err := plan.chooseGuards(ctx, all.pairs); err != nil {
-			return nil, err
-		}
+		plan.chooseGuards()
 	}
-	counters, err := plan.planCounters(ctx, all.pairs)
-	if err != nil {
-		return nil, err
-	}
+	counters := plan.planCounters(all.pairs)
+	var err error
 	if plan.access, err = c.access(ctx); err != nil {
 		return nil, err
 	}

@@ -201,8 +201,7 @@ func rankOf(report *zookeeper.ClusterReport) rank {
 	return sound
 }
 
-// IsRetired reports whether a rescue has replaced the cluster of a server. It looks only at the beginning of the problem,
-// because the advice differs between releases.
+// IsRetired reports whether a rescue has replaced the cluster of a server. The advice in the problem may differ.
 func IsRetired(report *zookeeper.ClusterReport) bool {
 	return strings.HasPrefix(report.Problem, "the cluster is retired")
 }

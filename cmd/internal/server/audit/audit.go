@@ -7,7 +7,7 @@
 // The server also writes a line for each node that it deletes, or that loses its data with a lease. The end of a session
 // has the operation ephemeralZNodeDeletionOnSessionCloseOrExpire, and the others have a cause. The member that served the
 // client writes these lines, or else the leader. A line can come twice, with the same zxid, when a member fails at that
-// moment or runs release 0.3.0.
+// moment.
 //
 // An operator's request has the server's latest zxid, unless it was refused. Its operation says where it comes from:
 //

@@ -128,7 +128,7 @@ func (Subtrees) Import(ctx context.Context, c http.Caller, text []byte, options 
 	if err != nil {
 		return nil, err
 	}
-	plan, err := cluster.Plan(ctx, nodes, subtree.Options{OnlyNew: !options.Overwrite, Guarded: true, KeepPrivate: true, FromFile: true})
+	plan, err := cluster.Plan(ctx, nodes, subtree.Options{OnlyNew: !options.Overwrite, Guarded: true, KeepPrivate: true})
 	if err != nil {
 		return nil, explain(err)
 	}

@@ -232,7 +232,7 @@ func TestKeepsPrivate(t *testing.T) {
 		c.load("- {path: /closed, acl: ['world:anyone:cr', 'sasl:ann:cdrwa']}\n" +
 			"- {path: /hashed, acl: ['digest:ann:xQJmxLMiHGwaqBvst5y6rkB6HQs=:cdrwa', 'world:anyone:cr']}")
 		plan, err := Subtrees{}.Import(ctx, c, []byte("- path: /closed/a/b/c"), http.WriteOptions{})
-		if err != nil || len(plan.Warnings) != 1 || !strings.Contains(plan.Warnings[0], "no ACL for 1 new node") {
+		if err != nil || len(plan.Warnings) != 0 {
 			t.Fatalf("%+v, %v", plan, err)
 		}
 		if got := c.export("/closed/a"); strings.Count(got, "sasl:ann:cdrwa") != 3 {

@@ -30,8 +30,8 @@ func Path(pid int) string {
 	return filepath.Join(dirs[0], fmt.Sprintf("reload-%d.sock", pid))
 }
 
-// ReadyPath returns the socket for the health check of a container, or "" outside of Grove's image. Earlier releases would
-// refuse a variable that begins with GROVE_.
+// ReadyPath returns the socket for the health check of a container, or "" outside of Grove's image. A variable that
+// begins with GROVE_ would be a setting.
 func ReadyPath() string { return os.Getenv("READY_GROVE_SOCKET") }
 
 // Listen creates the socket. It returns nil for the path "".

@@ -22,7 +22,7 @@
 //	  ca.pem, profile.yaml            derived from authority/
 //	nightly/, backup/ the operator writes them for the backup jobs; commands update the addresses and ca.pem there
 //
-// The members' files are the only record of their settings. So a folder of an earlier release needs no conversion, and a
+// The members' files are the only record of their settings. So a folder needs no conversion, and a
 // new member gets what the others really have.
 //
 // A [Folder] collects changes in memory. It writes only after all of them have succeeded, and replaces each file atomically.

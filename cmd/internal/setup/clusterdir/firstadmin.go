@@ -24,7 +24,7 @@ func (f *Folder) addFirstAdmin() error {
 	return err
 }
 
-// readFirstAdmin loads the file of auth.first_admin. A folder of release 0.3.0 has none, and its superuser is a SASL user.
+// readFirstAdmin loads the file of auth.first_admin. In a folder without that file, the superuser is a SASL user.
 func (f *Folder) readFirstAdmin() (err error) {
 	if f.firstAdmin, err = os.ReadFile(f.files.path(path.Join(authorityDir, firstAdminFile))); errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -146,7 +146,7 @@ func Change(opts Options, change func(*Folder) error) (written []string, err err
 	if err := change(f); err != nil {
 		return nil, err
 	}
-	if !f.files.exists(path.Join(authorityDir, votersFile)) { // release 0.9.0 and before left the lists to the operator
+	if !f.files.exists(path.Join(authorityDir, votersFile)) { // then the members' lists may be outdated
 		if err := f.updateLists(f.members); err != nil {
 			return nil, err
 		}

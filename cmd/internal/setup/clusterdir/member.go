@@ -24,7 +24,7 @@ type Member struct {
 
 	Replicated string `yaml:"nats_replicated" json:"-"` // the value of nats.replicated, which all members share
 
-	AccountStreams bool `yaml:"nats_account_streams,omitempty" json:"-"` // it has that key; false in a folder of 0.5.0 or before
+	AccountStreams bool `yaml:"nats_account_streams,omitempty" json:"-"` // it has that key
 }
 
 // Ports holds the ports of a member.

@@ -7,7 +7,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
-// These comments begin a member's configuration: today, and up to release 0.8.0.
+// Either of these comments begins a member's configuration. New files get the first.
 const (
 	configHeader    = "# 'grove init configure' changes this file for all members."
 	oldConfigHeader = "# 'grove init' wrote this file, and never changes it."

@@ -66,7 +66,7 @@ func readVotersFile(file string) (lists [][]config.Member, since time.Time, err 
 	return lists, since, err
 }
 
-// readVoters reads the lists. In a folder of release 0.9.0 or before, only the members' settings have earlier voters.
+// readVoters reads the lists. In a folder without votersFile, only the members' settings have earlier voters.
 func (f *Folder) readVoters() (err error) {
 	if f.voterLists, f.votersSince, err = readVotersFile(f.files.path(path.Join(authorityDir, votersFile))); err != nil {
 		return err

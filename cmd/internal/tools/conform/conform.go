@@ -31,7 +31,7 @@ const (
 	OK      = "ok"
 	Failed  = "FAILED"
 	None    = "-"       // nothing to judge by
-	Warning = "warning" // the program is unsafe, but conforms, because earlier releases accepted it
+	Warning = "warning" // the program is unsafe, but conforms
 )
 
 // Result is what came of one check.

@@ -38,7 +38,7 @@ type cluster struct {
 // node is one server.
 type node struct {
 	*testcluster.Server
-	previous atomic.Bool  // its latest process runs the earlier release
+	previous atomic.Bool  // its latest process runs the last release
 	holders  atomic.Int32 // how many of the two locks of this node its own clients hold
 }
 
@@ -116,9 +116,7 @@ func (c *cluster) start(n *node) error { return c.launch(n, "--cluster.members="
 func (c *cluster) launch(n *node, membership ...string) error {
 	args := []string{"--zookeeper.max_per_address=0", "--session.min_timeout=1s", "--snapshot.entries=500", "--snapshot.interval=2s"}
 	args = append(args, membership...)
-	if n.Program == c.cfg.Binary { // release 0.1.0 does not know the flag
-		args = append(args, "--listen.http="+n.HTTP)
-	}
+	args = append(args, "--listen.http="+n.HTTP)
 	if n.Program == c.cfg.Binary && slices.ContainsFunc(c.cfg.asked, needsOwnRelease) {
 		args = append(args, "--data.scrub="+scrubInterval.String())
 	}

@@ -20,7 +20,7 @@ type Config struct {
 	Dir    string // for data and logs of the nodes; made, and left there
 	Out    io.Writer
 
-	// Previous is the executable of an earlier release, "" for none. The nodes begin with it, are upgraded and downgraded one
+	// Previous is the executable of the last release, "" for none. The nodes begin with it, are upgraded and downgraded one
 	// after the other, and then change between the two whenever a fault restarts them.
 	Previous string
 
@@ -73,7 +73,7 @@ func (c *Config) Check() (err error) {
 	case c.Nodes < 0 || c.Nodes > 9:
 		return errors.New("--nodes must be from 1 to 9")
 	case c.NATS && c.Previous != "":
-		return errors.New("--nats cannot be used with --previous: an earlier release has no common stream")
+		return errors.New("--nats cannot be used with --previous: the soak checks the streams of only this release")
 	case c.Load && !c.NATS:
 		return errors.New("--load needs --nats: it checks what NATS consumers receive")
 	case c.Writers < 0 || c.Writers > 64:
@@ -117,7 +117,7 @@ func (c *Config) checkWhole() error {
 	case runtime.GOOS != "linux":
 		return errors.New("--whole needs Linux, to measure the memory of the servers")
 	case c.Previous != "":
-		return errors.New("--whole cannot be used with --previous: the soak cannot set the clock of an earlier release")
+		return errors.New("--whole cannot be used with --previous: the soak sets the clocks of only this release")
 	case c.MemoryLimit != 0 && c.MemoryLimit < minMemoryLimit:
 		return fmt.Errorf("--memory-limit must be at least %dMiB", minMemoryLimit>>20)
 	}

@@ -44,7 +44,7 @@ func (c *cluster) reopen(n *node) error {
 	return c.start(n)
 }
 
-// damage changes a bit in the used part of a random file. The fault misses a node of the earlier release.
+// damage changes a bit in the used part of a random file. The fault misses a node of the last release.
 func (c *cluster) damage(n *node) error {
 	c.missed = true
 	for _, kind := range c.random.Perm(len(damagedFiles)) {

@@ -67,7 +67,7 @@ func (c *cluster) hangAndIsolate(n *node) error {
 
 // logWrites is how strace shows a write of the log. An append ends with a write of wal-end, which is the first delayed call
 // if strace attaches during an append.
-var logWrites = []string{".wal>", "/wal-end>", "io_submit("}
+var logWrites = []string{".wal>", "/wal-end>"}
 
 func (c *cluster) releaseLog(*node) error  { return c.release(logWrites...) }
 func (c *cluster) releaseTerm(*node) error { return c.release(termFile + ">") }

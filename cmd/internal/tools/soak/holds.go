@@ -48,8 +48,7 @@ type LockSummary struct {
 	HTTP   int // of those over HTTP
 	Etcd   int `json:",omitempty"` // of all holds, those of etcd's Lock service
 
-	Overlaps         []string // describes each hold whose client still believed in it when a later one had the lock
-	PreviousOverlaps []string // is always empty; scripts may read its key in the JSON
+	Overlaps []string // describes each hold whose client still believed in it when a later one had the lock
 
 	Unfenced []string // describes each hold whose token or writes were out of order
 }

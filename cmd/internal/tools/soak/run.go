@@ -51,8 +51,8 @@ type trial struct {
 	registers *registers
 	counters  []*counter
 	locks     *locks
-	leases    *leases      // nil with an earlier release
-	survivors *survivors   // nil with an earlier release, and without NATS, which brings the restores
+	leases    *leases      // nil with the last release
+	survivors *survivors   // nil with the last release, and without NATS, which brings the restores
 	events    *events      // nil without NATS
 	load      *load        // nil without Config.Load
 	crowd     *crowd       // nil without Config.Crowd
@@ -62,7 +62,7 @@ type trial struct {
 	order      *rand.Rand               // chooses the faults
 	faults     map[string]int           // that were made, by label
 	waits      map[string]time.Duration // the longest time without an acknowledged write, by label
-	previous   *PreviousSummary         // nil unless some nodes keep the earlier release
+	previous   *PreviousSummary         // nil unless some nodes keep the last release
 	longestGap time.Duration            // while nodes were upgraded and downgraded
 }
 

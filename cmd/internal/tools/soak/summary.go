@@ -33,7 +33,7 @@ type Summary struct {
 	Unread     bool           `json:",omitempty"` // no NATS server has delivered the stream
 
 	Locks  LockSummary
-	Leases *LeaseSummary `json:",omitempty"` // nil with an earlier release, which has no leases
+	Leases *LeaseSummary `json:",omitempty"` // nil with the last release
 
 	Survivors  *SurvivorSummary         `json:",omitempty"`
 	Plain      *OrderSummary            `json:",omitempty"` // of the plain NATS subscriber; nil without NATS
@@ -41,11 +41,11 @@ type Summary struct {
 	Whole      *WholeSummary            `json:",omitempty"` // nil without Config.Whole
 	Crowd      *CrowdSummary            `json:",omitempty"` // nil without Config.Crowd
 	Waits      map[string]time.Duration // longest time without an acknowledged write, by kind of fault; it is not judged
-	Previous   *PreviousSummary         // nil unless some nodes kept the earlier release
+	Previous   *PreviousSummary         // nil unless some nodes kept the last release
 	NotChecked []string                 // what the run should have checked and has not, beside Undecided
 }
 
-// PreviousSummary says how much the nodes took part that kept the earlier release.
+// PreviousSummary says how much the nodes took part that kept the last release.
 type PreviousSummary struct {
 	Nodes  []string
 	Faults int // made at these nodes
@@ -128,7 +128,7 @@ func (s *Summary) String() string {
 		s.Writes, s.Unknown, s.Reads, s.Took.Round(time.Second))
 	fmt.Fprintf(&out, "faults        %d (%s)\n", total, cmp.Or(strings.Join(kinds, ", "), "none"))
 	if s.Previous != nil {
-		fmt.Fprintf(&out, "previous      %s kept the earlier release, had %d of the faults, and led when %d began\n",
+		fmt.Fprintf(&out, "previous      %s kept the last release, had %d of the faults, and led when %d began\n",
 			strings.Join(s.Previous.Nodes, ", "), s.Previous.Faults, s.Previous.Led)
 	}
 	if len(s.Waits) > 0 {

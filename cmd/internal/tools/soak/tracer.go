@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// diskCalls are the system calls with which a server writes and syncs its files. Release 0.2.0 also uses io_submit.
-const diskCalls = "pwrite64,fdatasync,fsync,io_submit"
+// diskCalls are the system calls with which a server writes and syncs its files.
+const diskCalls = "pwrite64,fdatasync,fsync"
 
 // tracer is a process of strace that delays the disk writes of a node. It works with the program of any release.
 type tracer struct {

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// upgradeAndBack changes all nodes from the previous release to this one and back, as an operator does: one after the other,
+// upgradeAndBack changes all nodes from the last release to this one and back, as an operator does: one after the other,
 // the leader last, and the next one only when clients can use the one before. It ends early only with ctx.
 func (t *trial) upgradeAndBack(ctx context.Context) error {
 	for _, step := range []struct{ name, binary string }{{"upgrade", t.cfg.Binary}, {"downgrade", t.cfg.Previous}} {
