@@ -105,6 +105,9 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 			followRoles = request.Do == access.AddStream && e.cfg.AccountStreams == "spaces"
 			dependents = accounts.DependentsOf(s.Accounts, by.Identities, request)
 			refusal = s.Accounts.Authorize(by.Identities, &caller, request)
+			if refusal == nil {
+				refusal = accounts.CheckGuard(s.Accounts, s.Tree, &caller, request)
+			}
 			refusal = cmp.Or(refusal, e.checkServiceName(request),
 				checkAddStream(e.cfg, s, by.Identities, request),
 				accounts.CheckGivingWay(s.Accounts, by.Identities, request, time.Now().UnixMilli(), givesStreamsToAll(e.cfg, s)),
@@ -119,6 +122,13 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 		result.Reply = accounts.Failure(refusal)
 	case len(result.Reply.Streams) > 0 && e.cfg.StreamProgress != nil:
 		e.cfg.StreamProgress(ctx, result.Reply.Streams)
+	case result.Reply.Effects != nil && len(result.Reply.Effects.Streams) > 0 && e.cfg.Consumers != nil:
+		ctx, cancel := context.WithTimeout(ctx, dependentsTime)
+		defer cancel()
+		effects, complete := result.Reply.Effects, false
+		if effects.Consumers, complete = e.cfg.Consumers(ctx, effects.Streams); complete {
+			effects.Streams = nil
+		}
 	case !request.Do.Reads():
 		ofOwner := store.Get(e.store, func(s *fsm.State) string { return accounts.WarningOfOwner(s.Accounts, request) })
 		warning := strings.Trim(e.describe(ctx, dependents)+"; "+ofOwner, "; ")

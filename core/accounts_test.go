@@ -902,7 +902,11 @@ func TestRemovalNamesUsedTokensAndConsumers(t *testing.T) {
 			t.Errorf("the removal of a stream warns %q", got)
 		}
 		stream = mustAccess(t, n, access.Request{Do: access.SetStream, Name: "ben"}).Streams[0].ID
-		got = mustAccess(t, n, access.Request{Do: access.RemoveAccount, Name: "ben"}).Warning
+		effects := mustAccess(t, n, access.Request{Do: access.Review, Operation: string(access.RemoveAccount), Name: "ben"}).Effects
+		if !slices.Equal(effects.Consumers, []string{fmt.Sprintf("labels[%d]", stream)}) || effects.Streams != nil {
+			t.Errorf("the review of the removal has %+v", effects)
+		}
+		got = mustAccess(t, n, access.Request{Do: access.RemoveAccount, Name: "ben", Guard: effects.Guard}).Warning
 		if got != fmt.Sprintf(`revoked tokens that were in use: %s of ben ("printer"); `+consumers, id, stream) {
 			t.Errorf("the removal of an account warns %q", got)
 		}

@@ -113,6 +113,31 @@ func (n *Node) RulesFor(who []sdk.Identity) []admit.RuleStatus {
 // Rules lists the rules in force and how they do on this node.
 func (n *Node) Rules() []admit.RuleStatus { return n.door.Rules() }
 
+// RuleTotals adds up the counters of all members, for the rules that a client with these identities may see. It also returns
+// the members that did not answer.
+func (n *Node) RuleTotals(ctx context.Context, who []sdk.Identity) (totals map[string]map[string]int64, missing []string) {
+	totals = countsOf(n.RulesFor(who))
+	members, silent := askMembers(ctx, denialLister{n.cfg.ID, n.door, n.store, n.log}, question.RuleCounts, totals)
+	delete(members, n.cfg.ID)
+	for _, rules := range members {
+		for name, sums := range totals {
+			for counter := range sums {
+				sums[counter] += rules[name][counter]
+			}
+		}
+	}
+	return totals, slices.Sorted(maps.Keys(silent))
+}
+
+// countsOf returns the counters of each rule by their names.
+func countsOf(rules []admit.RuleStatus) map[string]map[string]int64 {
+	all := map[string]map[string]int64{}
+	for _, r := range rules {
+		all[r.Name] = map[string]int64{"calls": r.Calls, "denied": r.Denied, "audited": r.Audited, "warned": r.Warned, "failed": r.Failed}
+	}
+	return all
+}
+
 // denialsTimeout limits the wait for the denials of another member.
 const denialsTimeout = 2 * time.Second
 

@@ -636,6 +636,28 @@ func expectCounts(t *testing.T, n *Node, who []sdk.Identity, want string) {
 	}
 }
 
+func TestRuleTotalsCountTheWritesOfAllMembers(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		leader, followers := c.leader()
+		asked, f := c.nodes[leader], followers[0]
+		awaitLevel(t, asked)
+		who := sdk.Login{Identities: []sdk.Identity{sdk.Super}}
+		here, there := openClient(t, asked, who), openClient(t, c.nodes[f], who)
+		there.mustPutRule("r", ruleInMode("audit", "/*", "no"))
+		there.must(create("/nightly", "bad"))
+		here.must(create("/web", "bad"))
+		if totals, missing := asked.RuleTotals(t.Context(), who.Identities); totals["r"]["audited"] != 2 || len(missing) > 0 {
+			t.Errorf("got %v without %v", totals, missing)
+		}
+		c.stop(f)
+		totals, missing := asked.RuleTotals(t.Context(), who.Identities)
+		if totals["r"]["audited"] != 1 || !slices.Equal(missing, []string{c.list[f].ID}) {
+			t.Errorf("after a member has stopped, got %v without %v", totals, missing)
+		}
+	})
+}
+
 func TestAuditCountsOfAllMembersSurviveARestart(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := openCluster(t, nil)

@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
@@ -249,6 +250,7 @@ func questions(n *Node) question.Handlers {
 		question.Permit:         n.backpressure.Answer,
 		question.Revisions:      n.revisions.Answer,
 		question.Room:           n.room.answer,
+		question.RuleCounts:     func(context.Context, []byte) ([]byte, error) { return json.Marshal(countsOf(n.Rules())) },
 		question.RulesReady:     newRuleReadiness(n).answer,
 		question.SingleWrites:   n.scheduler.AnswerSingleWrites,
 		question.StorePositions: n.resume.AnswerStore,

@@ -134,9 +134,14 @@ func removing(do access.Action) answerFunc {
 		if err != nil {
 			return nil, err
 		}
-		reply, err := askAccess(c, access.Request{Do: do, Name: name, Force: force})
+		reply, err := askAccess(c, access.Request{Do: do, Name: name, Force: force, Guard: c.query.Get("guard")})
 		return removed{name, reply.Warning}, err
 	}
+}
+
+// review answers with an entry, with what its change or removal would delete, and with the guard for that request.
+func review(c *call) (any, error) {
+	return askAccess(c, access.Request{Do: access.Review, Operation: c.query.Get("action"), Name: c.query.Get("name")})
 }
 
 // asCreated gives the answer of a handler the status 201.
@@ -155,8 +160,9 @@ func (h users) routes() []route {
 	return []route{
 		{"GET /v1/users", "name after limit", plain, list.get},
 		{"POST /v1/users", "", plain, withBody(h.addUser)},
-		{"PATCH /v1/users", "name", plain, withBody(h.changeUser)},
-		{"DELETE /v1/users", "name", plain, removing(access.RemoveAccount)},
+		{"PATCH /v1/users", "name guard", plain, withBody(h.changeUser)},
+		{"DELETE /v1/users", "name guard", plain, removing(access.RemoveAccount)},
+		{"GET /v1/review", "action name", plain, review},
 		{"GET /v1/can", "user operation path", plain, h.can},
 		{"GET /v1/permissions", "path", plain, onPath(getPermissions)},
 	}
@@ -199,7 +205,7 @@ func (h users) changeUser(c *call, body *userChange) (any, error) {
 	}
 	return h.write(c, access.Request{
 		Do: access.ChangeAccount, Name: name, KeepOld: body.KeepOld, DropOld: body.DropOld, NoPassword: body.NoPassword,
-		RemoveRoles: body.RemoveRoles, RemoveIdentities: body.RemoveIdentities,
+		RemoveRoles: body.RemoveRoles, RemoveIdentities: body.RemoveIdentities, Guard: c.query.Get("guard"),
 	}, &body.userKeys)
 }
 
@@ -276,8 +282,8 @@ func (h roles) routes() []route {
 	return []route{
 		{"GET /v1/roles", "name after limit", plain, list.get},
 		{"POST /v1/roles", "", plain, withBody(h.addRole)},
-		{"PATCH /v1/roles", "name", plain, withBody(h.changeRole)},
-		{"DELETE /v1/roles", "name", plain, removing(access.RemoveRole)},
+		{"PATCH /v1/roles", "name guard", plain, withBody(h.changeRole)},
+		{"DELETE /v1/roles", "name guard", plain, removing(access.RemoveRole)},
 	}
 }
 
@@ -290,9 +296,9 @@ type allowance struct {
 	Rights []access.Right `json:"rights"`
 }
 
-// parseGrants converts the grants. The host checks their paths.
+// parseGrants converts the grants, and joins the permissions of those with the same path. The host checks the paths.
 func (a *allowance) parseGrants() ([]access.Grant, error) {
-	grants := make([]access.Grant, len(a.Grants))
+	grants, joined := make([]access.Grant, len(a.Grants)), map[string]access.Perms{}
 	for i, g := range a.Grants {
 		if g.Perms == nil { // empty ones remove a grant
 			return nil, bad("grants[%d].perms is missing: some of the letters cdrwa", i)
@@ -301,6 +307,8 @@ func (a *allowance) parseGrants() ([]access.Grant, error) {
 		if err := grants[i].Perms.UnmarshalText([]byte(*g.Perms)); err != nil {
 			return nil, bad("grants[%d].perms: %v", i, err)
 		}
+		joined[g.Path] |= grants[i].Perms
+		grants[i].Perms = joined[g.Path] // the host keeps the last grant on a path
 	}
 	return grants, nil
 }
@@ -326,7 +334,7 @@ func (h roles) changeRole(c *call, body *roleChange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return h.write(c, access.Request{Do: access.ChangeRole, Name: name, RemoveRights: body.RemoveRights}, &body.allowance)
+	return h.write(c, access.Request{Do: access.ChangeRole, Name: name, RemoveRights: body.RemoveRights, Guard: c.query.Get("guard")}, &body.allowance)
 }
 
 // write completes a request and sends it.
@@ -435,8 +443,8 @@ func (h spaces) routes() []route {
 	return []route{
 		{"GET /v1/spaces", "name after limit", plain, list.get},
 		{"POST /v1/spaces", "", plain, withBody(h.addSpace)},
-		{"PATCH /v1/spaces", "name", plain, withBody(h.changeSpace)},
-		{"DELETE /v1/spaces", "name force", plain, removing(access.RemoveSpace)},
+		{"PATCH /v1/spaces", "name guard", plain, withBody(h.changeSpace)},
+		{"DELETE /v1/spaces", "name force guard", plain, removing(access.RemoveSpace)},
 	}
 }
 
@@ -463,7 +471,7 @@ func (h spaces) changeSpace(c *call, body *spaceSettings) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return h.write(c, access.Request{Do: access.ChangeSpace, Name: name}, body)
+	return h.write(c, access.Request{Do: access.ChangeSpace, Name: name, Guard: c.query.Get("guard")}, body)
 }
 
 // write completes a request and sends it.

@@ -90,6 +90,11 @@ func TestManagement(t *testing.T) {
 		root.says("PATCH", "/v1/spaces?name=shop", `{"weight":3}`, `"weight":3,"max_nodes":5`)
 		ann, bob := root.addUser("ann", "shop.owner"), root.addUser("bob")
 		ann.says("POST", "/v1/roles", `{"name":"shop.reader","grants":[{"path":"/shop","perms":"rw"}]}`, `"perms":"rw"`)
+		var seen access.Reply
+		ann.ask("GET", "/v1/review?action=change-role&name=shop.reader", "", &seen)
+		guarded := "/v1/roles?name=shop.reader&guard=" + seen.Effects.Guard
+		ann.says("PATCH", guarded, `{"grants":[{"path":"/shop","perms":"c"},{"path":"/shop","perms":"w"}]}`, `"perms":"cw"`)
+		ann.fails("PATCH", guarded, `{"grants":[{"path":"/shop","perms":"r"}]}`, 412, "BadVersion")
 		ann.says("PATCH", "/v1/roles?name=shop.reader", `{"grants":[{"path":"/shop","perms":"r"}]}`, `"perms":"r"`)
 		ann.says("GET", "/v1/can?user=bob&operation=read&path=/shop", "", `"allowed":false`)
 		ann.says("PATCH", "/v1/users?name=bob", `{"roles":["shop.reader"]}`, `{"name":"bob","roles":["shop.reader"]}`)

@@ -67,6 +67,8 @@ type Config struct {
 	Validators func(who []sdk.Identity, trusted bool) any
 	// ValidatorsAt is Validators with only the rules that cover a node. If it is nil, no caller can ask for those.
 	ValidatorsAt func(who []sdk.Identity, trusted bool, path string) any
+	// RuleTotals returns the counters of the rules in Validators, summed over all members, and the members that are missing.
+	RuleTotals func(ctx context.Context, who []sdk.Identity) (totals map[string]map[string]int64, missing []string)
 	// ClusterDenials lists the refused writes of all members, with the reasons that a caller may see. The
 	// caller has these identities, and that of the scheme digest for the user and the password, which may be empty.
 	ClusterDenials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials

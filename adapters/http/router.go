@@ -39,7 +39,7 @@ func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving context.Con
 			nodes{}.routes(), watches{host, snapshots}.routes(), locks{sessions}.routes(), histories{}.routes(),
 			subtrees{cfg.Subtrees}.routes(), keys{host, cfg.KeyRoot}.routes(), sessions.routes(), logins.routes(),
 			users{places.New(1, "changes of passwords")}.routes(), roles{}.routes(), tokens{}.routes(), spaces{}.routes(),
-			rules{cfg.Validators, cfg.ValidatorsAt, cfg.ClusterDenials, cfg.DenialCounts, cfg.Rules}.routes(), consumers{cfg.Consumers}.routes(),
+			rules{cfg.Validators, cfg.ValidatorsAt, cfg.ClusterDenials, cfg.DenialCounts, cfg.RuleTotals, cfg.Rules}.routes(), consumers{cfg.Consumers}.routes(),
 			members{host, cfg.Doctor, cfg.Counters, cfg.Frontends}.routes(), []route{{"GET /v1/openapi.json", "*", plain, describe}},
 			useList{cfg.Uses}.routes(),
 		)),

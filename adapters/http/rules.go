@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"reflect"
@@ -19,12 +20,13 @@ type rules struct {
 	listAt  func(who []sdk.Identity, trusted bool, path string) any
 	denials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
 	counts  func(ctx context.Context, who []sdk.Identity, user, password string) sdk.DenialCounts
+	totals  func(ctx context.Context, who []sdk.Identity) (map[string]map[string]int64, []string)
 	work    Rules
 }
 
 func (h rules) routes() []route {
 	return []route{
-		{"GET /v1/validators", "path", plain, h.getValidators},
+		{"GET /v1/validators", "path totals", plain, h.getValidators},
 		{"POST /v1/validators", "", working, withBody(h.installRule)},
 		{"PUT /v1/validators", "", working, withBody(h.changeRule)},
 		{"POST /v1/validators/try", "", working, withBody(h.tryRule)},
@@ -53,7 +55,13 @@ func (h rules) getValidators(c *call) (any, error) {
 	}
 	trusted := slices.Contains(me.Rights, access.RightRules)
 	if !c.query.Has("path") {
-		return map[string]any{"validators": h.list(who, trusted)}, nil
+		answer := map[string]any{"validators": h.list(who, trusted)}
+		withTotals, err := c.query.flag("totals")
+		if withTotals && h.totals != nil {
+			totals, missing := h.totals(c.ctx, who)
+			answer["totals"], answer["missing"] = totals, append([]string{}, missing...)
+		}
+		return answer, err
 	}
 	path := c.query.Get("path")
 	if err := h.checkNode(c, path); err != nil {
@@ -221,6 +229,7 @@ type Rule struct {
 	MessageType string  `json:"message_type"` // for protobuf: the full name of a message in it
 
 	AllowWeak bool `json:"allow_weak"` // accept a rule that checks less than it seems to
+	Rollback  bool `json:"rollback"`   // beside only the name: Try and Rewrite use the previous version of the rule
 
 	Warnings []string `json:"-"` // Try, Install and Rewrite can set them for the answer, such as the weaknesses of the rule
 }
@@ -289,7 +298,25 @@ func (h rules) installRule(c *call, rule *Rule) (any, error) {
 // ruleChange is the body of a request that changes a rule.
 type ruleChange struct {
 	Rule
-	Mode string `json:"mode"`
+	Mode  string `json:"mode"`
+	Mzxid int64  `json:"mzxid"` // of the rule's node as the client has seen it; 0: any
+}
+
+// guardedCaller refuses to set a node that no longer has an mzxid. The version in the operation covers a later change.
+type guardedCaller struct {
+	Caller
+	mzxid int64
+}
+
+// Do implements Caller.
+func (g guardedCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	if op.Kind == sdk.OpSetData && g.mzxid != 0 {
+		now, err := g.Caller.Do(ctx, sdk.Op{Kind: sdk.OpExists, Path: op.Path})
+		if err != nil || now.Stat.Mzxid != g.mzxid {
+			return sdk.Result{}, cmp.Or[error](err, explained(sdk.CodeBadVersion).saying("the rule has changed meanwhile: look at it again"))
+		}
+	}
+	return g.Caller.Do(ctx, op)
 }
 
 // changeRule sets the mode of a rule, or rewrites it.
@@ -297,16 +324,16 @@ func (h rules) changeRule(c *call, wanted *ruleChange) (any, error) {
 	switch {
 	case wanted.Mode == "":
 		return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
-			err := h.work.Rewrite(ctx, caller, &wanted.Rule)
+			err := h.work.Rewrite(ctx, guardedCaller{caller, wanted.Mzxid}, &wanted.Rule)
 			return ruleAnswer(&wanted.Rule), err
 		})
 	case !slices.Contains([]string{"enforce", "warn", "audit", "off"}, wanted.Mode):
 		return nil, bad("mode: %q is none of enforce, warn, audit, off", wanted.Mode)
 	case !reflect.DeepEqual(wanted.Rule, Rule{Name: wanted.Name}):
-		return nil, bad("a request with mode has only the name beside it")
+		return nil, bad("a request with mode has only the name and the mzxid beside it")
 	}
 	return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
-		err := h.work.SetMode(ctx, caller, wanted.Name, wanted.Mode)
+		err := h.work.SetMode(ctx, guardedCaller{caller, wanted.Mzxid}, wanted.Name, wanted.Mode)
 		if reporter, ok := h.work.(impactReporter); ok && err == nil {
 			wanted.Warnings = reporter.Impact(ctx, caller, wanted.Name)
 		}

@@ -24,6 +24,8 @@ type RuleStatus struct {
 	Ready   bool     `json:"ready"`
 	Error   string   `json:"error,omitempty"`
 
+	HasPrevious bool `json:"has_previous,omitempty"` // it keeps a version for a rollback
+
 	Weak       string `json:"weak,omitempty"`       // how the rule checks less than it seems to
 	Upgradable bool   `json:"upgradable,omitempty"` // 'grove validator upgrade NAME' would end that
 	Outdated   string `json:"outdated,omitempty"`   // see Rule.Outdated
@@ -110,6 +112,7 @@ func (r *active) status(now time.Time) RuleStatus {
 		Nanos: c.nanos.Load(), MaxNanos: c.slowest.Load(), Times: histogramOf(&c.times),
 		Fuel: uint64(c.fuel.Load()), MaxFuel: uint64(c.thirst.Load()), Fuels: histogramOf(&c.fuels),
 	}
+	status.HasPrevious = r.Before != nil || r.Previous != ""
 	badArguments, noAuth := c.badArguments.Load(), c.noAuth.Load()
 	status.Denied = badArguments + noAuth
 	status.Codes = map[string]int64{sdk.CodeBadArguments.Error(): badArguments, sdk.CodeNoAuth.Error(): noAuth}

@@ -49,11 +49,14 @@ const (
 
 	Can  Action = "can"  // Name is an account or SCHEME:ID, such as world:anyone; Operation, Path
 	Self Action = "self" // it takes no Name
+
+	// Review asks for an entry and for the Effects of the action in Operation, which changes or removes that entry.
+	Review Action = "review"
 )
 
 // Reads reports whether an action changes nothing.
 func (a Action) Reads() bool {
-	return a == Can || a == Self || a == KeysState || strings.HasPrefix(string(a), "list-")
+	return a == Can || a == Self || a == Review || a == KeysState || strings.HasPrefix(string(a), "list-")
 }
 
 // Request asks for one change, which is made completely or not at all, or for information.
@@ -97,6 +100,8 @@ type Request struct {
 
 	Paths []string `json:"paths,omitempty"` // of a stream; none: the account's present spaces
 
+	Guard string `json:"guard,omitempty"` // from Effects: the request fails with CodeBadVersion if they or the entry have changed
+
 	After     string `json:"after,omitempty"`     // Reply.Next of the page before
 	Operation string `json:"operation,omitempty"` // read, write, create, delete or admin with a Path, or a Right without
 }
@@ -118,6 +123,23 @@ type Reply struct {
 	Caller   *Caller    `json:"caller,omitempty"`
 	Decision *Decision  `json:"decision,omitempty"`
 	Keys     *KeyAccess `json:"keys,omitempty"`
+	Effects  *Effects   `json:"effects,omitempty"`
+}
+
+// Effects says what a removal deletes besides its entry.
+type Effects struct {
+	Guard         string   `json:"guard"`
+	Accounts      []string `json:"accounts,omitempty"` // service accounts
+	Tokens        []Token  `json:"tokens,omitempty"`
+	Rules         []string `json:"rules,omitempty"` // their paths
+	Roles         []string `json:"roles,omitempty"`
+	Holders       []string `json:"holders,omitempty"`        // the accounts that stay, and lose a role
+	NarrowedRoles []string `json:"narrowed_roles,omitempty"` // the roles that stay, and lose grants
+
+	// Clients add these as they run, so the guard does not cover them.
+	Logins    int      `json:"logins,omitempty"` // the number of tokens from logins
+	Consumers []string `json:"consumers,omitempty"`
+	Streams   []int64  `json:"streams,omitempty"` // the NATS streams, if Consumers may lack some of their consumers
 }
 
 // Error is the failure of a request. It wraps its code.

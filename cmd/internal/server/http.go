@@ -39,6 +39,7 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 			others := func(r admit.RuleStatus) bool { return !r.Covers(path) }
 			return visibleRules(slices.DeleteFunc(opts.node.RulesFor(who), others), who, trusted)
 		},
+		RuleTotals: opts.node.RuleTotals,
 		DenialCounts: func(ctx context.Context, who []sdk.Identity, user, password string) sdk.DenialCounts {
 			return opts.node.DenialCounts(ctx, opts.credentials.WithLogin(who, user, password))
 		},

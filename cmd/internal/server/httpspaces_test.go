@@ -232,6 +232,8 @@ var routesOfShop = []struct {
 	{"DELETE /users?name=ann", 403, "-"},
 	{`POST /tokens {"user":"ann"}`, 403, "-"},
 	{"DELETE /tokens?id=1", 0, "-"},
+	{"GET /review?action=change-space&name=shop", 0, `"max_nodes":777`},
+	{"GET /review?action=remove-space&name=shop", 0, "-"},
 	{`POST /spaces {"name":"more","path":"/more"}`, 403, "-"},
 	{`PATCH /spaces?name=shop {"weight":2}`, 403, "-"},
 	{"DELETE /spaces?name=shop&force=true", 403, "-"},

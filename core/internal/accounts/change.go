@@ -116,6 +116,11 @@ func (e *edit) request(r *access.Request) *access.Error {
 	if err := cmp.Or(checkService(e.at.Level, r), e.Authorize(e.who, &e.caller, r), e.keepRoot(r)); err != nil {
 		return err
 	}
+	if e.at.Level.Has(feature.AccessGuards) {
+		if err := CheckGuard(e.Table, e.at.Nodes, &e.caller, r); err != nil {
+			return err
+		}
+	}
 	if r.Keys != "" {
 		return e.requestOfKeys(r)
 	}

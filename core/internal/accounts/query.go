@@ -52,6 +52,8 @@ func (t *Table) Answer(nodes *tree.Tree, who []sdk.Identity, r *access.Request, 
 		err = q.can(server)
 	case len(q.caller.Accounts) == 0 && !q.caller.Admin:
 		err = refused("log in to an account, or as a user of auth.super")
+	case r.Do == access.Review:
+		err = q.answerReview(server)
 	case r.Do == access.ListAccounts:
 		q.reply.Accounts, err = page(q, "account", q.visibleAccounts(), func(a *account) (access.Account, bool) { return a.shownTo(&q.caller), true })
 	case r.Do == access.ListRoles:

@@ -129,3 +129,45 @@ func TestServiceAccountsShareTheLimitsOfOneUser(t *testing.T) {
 	s.must(ann, addService("a.more"))
 	s.must(s.token(ann, access.Request{Name: "a.more"}), addOwnStream)
 }
+
+func (s *story) review(who []sdk.Identity, do access.Action, name string) access.Effects {
+	s.Helper()
+	return *s.must(who, access.Request{Do: access.Review, Operation: string(do), Name: name}).Effects
+}
+
+func TestRemovalOfASpaceDeletesOnlyWhatItsReviewHasNamed(t *testing.T) {
+	s := newServiceStory(t)
+	s.must(super, access.Request{Do: access.AddRole, Name: "ops", Grants: grant("/a/logs")})
+	s.must(s.token(s.as("ann"), access.Request{Name: "a.web", Comment: "printer"}), addOwnStream)
+	s.fails(s.as("ann"), access.Request{Do: access.Review, Operation: string(access.RemoveSpace), Name: "a"}, "needs the role admin")
+	s.fails(s.as("ben"), access.Request{Do: access.Review, Operation: string(access.ChangeAccount), Name: "a.web"}, "there is no account")
+	seen := s.review(super, access.RemoveSpace, "a")
+	got := fmt.Sprint(seen.Accounts, seen.Roles, seen.Holders, seen.NarrowedRoles, len(seen.Tokens), len(seen.Streams))
+	if want := "[a.web] [a.owner a.reader] [ann] [ops] 1 1"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if seen.Guard != "bbf9e5dfbf82bc700846079ce6850559" {
+		t.Errorf("the guard is %s, so the logs of earlier releases give another result", seen.Guard)
+	}
+
+	s.token(s.as("ann"), access.Request{Name: "a.web"})
+	s.fails(super, access.Request{Do: access.RemoveSpace, Name: "a", Guard: seen.Guard}, "has changed meanwhile")
+	seen = s.review(super, access.RemoveSpace, "a")
+	s.token(s.as("a.web"), access.Request{Bound: true}) // a service that logs in must not prevent the removal
+	s.must(super, access.Request{Do: access.RemoveSpace, Name: "a", Guard: seen.Guard})
+}
+
+func TestGuardedChangeKeepsTheChangeOfAColleague(t *testing.T) {
+	for _, change := range []access.Request{
+		{Do: access.ChangeSpace, Name: "a", Weight: new(int64(7))},
+		{Do: access.ChangeRole, Name: "a.reader", Grants: grant("/a/more")},
+		{Do: access.ChangeAccount, Name: "a.web", Password: hash},
+	} {
+		s := newServiceStory(t)
+		change.Guard = s.review(super, change.Do, change.Name).Guard
+		s.must(super, change)
+		s.fails(super, change, "has changed meanwhile")
+		s.at.Level = feature.Floor // a member of the last release ignores the guard
+		s.must(super, change)
+	}
+}

@@ -128,6 +128,8 @@ const (
 
 	WrittenACLs Feature = 8 // a multi has a limit for the ACLs of the nodes that it writes
 
+	AccessGuards Feature = 8 // Apply checks the guard of a change of accounts; below this level only the receiving member does
+
 	SharedACLs Feature = 8 // a block of the change log on disk has each ACL once
 
 	RuleReads Feature = 8 // a rule reads other nodes in its format and its parameters after the write, and loops over optional values

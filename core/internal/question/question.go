@@ -36,6 +36,7 @@ const (
 	Permit         Name = "permit"          // how much the member may write while a reader is slow; see package backpressure
 	Revisions      Name = "revisions"       // earlier revisions of keys; see package revisions
 	Room           Name = "room"            // exchanges the capacity.Condition of two members
+	RuleCounts     Name = "rule-counts"     // how many writes each rule has validated on the member
 	RulesReady     Name = "rules-ready"     // whether the member has compiled some rules
 	SingleWrites   Name = "single-writes"   // a pipeline has delayed single writes of the asker; see package scheduler
 	StorePositions Name = "store-positions" // the answer to GetPositions, from a member that stops

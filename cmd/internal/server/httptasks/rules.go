@@ -29,6 +29,9 @@ type Rules struct{}
 // ruleOf converts the rule of a request. The server checks the rest when it gets the rule.
 func ruleOf(r *http.Rule) (admit.Rule, error) {
 	rule := admit.Rule{Paths: r.Paths, Exclude: r.Exclude, CEL: r.CEL, Message: r.Message, Params: r.Params, Mode: admit.Audit}
+	if r.Rollback {
+		return rule, errors.New("a rollback has only the name of an installed rule beside it")
+	}
 	if r.Format != nil {
 		rule.Format, rule.Descriptors, rule.MessageType = *r.Format, r.Descriptors, r.MessageType
 	} else if len(r.Descriptors) > 0 || r.MessageType != "" {
@@ -71,7 +74,11 @@ func (Rules) Install(ctx context.Context, c http.Caller, r *http.Rule) error {
 		if err := v.Accept(&rule); err != nil {
 			return err
 		}
-		return rules.Add(ctx, &session{caller: c}, rules.Named{Name: r.Name, Rule: rule})
+		err := rules.Add(ctx, &session{caller: c}, rules.Named{Name: r.Name, Rule: rule})
+		if errors.Is(err, sdk.CodeNodeExists) {
+			return &access.Error{Code: sdk.CodeNodeExists, Message: "the rule " + r.Name + " exists already: edit it, or choose another name"}
+		}
+		return err
 	})
 }
 
@@ -88,8 +95,15 @@ func vetted(ctx context.Context, c http.Caller, r *http.Rule, write func(*rules.
 	return err
 }
 
+func isRollback(r *http.Rule) bool {
+	return checkName(r.Name) == nil && reflect.DeepEqual(*r, http.Rule{Name: r.Name, Rollback: true})
+}
+
 // Rewrite implements http.Rules.
 func (Rules) Rewrite(ctx context.Context, c http.Caller, r *http.Rule) error {
+	if isRollback(r) {
+		return vetted(ctx, c, r, func(*rules.Vetting) error { return rules.Edit(ctx, &session{caller: c}, r.Name, rules.Rollback) })
+	}
 	rule, err := ruleOf(r)
 	if err != nil {
 		return err
@@ -130,6 +144,8 @@ func candidateOf(ctx context.Context, s *session, r *http.Rule, v *rules.Vetting
 	named := checkName(r.Name) == nil
 	if named && reflect.DeepEqual(*r, http.Rule{Name: r.Name}) {
 		return rules.Changed(ctx, s, r.Name, rules.Keep), nil
+	} else if isRollback(r) {
+		return rules.Changed(ctx, s, r.Name, rules.Rollback), nil
 	}
 	rule, err := ruleOf(r)
 	if err != nil || !named {

@@ -341,7 +341,7 @@ func TestRules(t *testing.T) {
 		if err := errors.Join(Rules{}.Install(ctx, c, schema), write()); err != nil {
 			t.Fatalf("in the mode audit: %v", err)
 		}
-		if err := (Rules{}).Install(ctx, c, cel); !errors.Is(err, sdk.CodeNodeExists) {
+		if err := (Rules{}).Install(ctx, c, cel); !errors.Is(err, sdk.CodeNodeExists) || !strings.Contains(err.Error(), "the rule r") {
 			t.Errorf("a second rule with the name: %v", err)
 		}
 		if err := errors.Join(Rules{}.SetMode(ctx, c, "r", "enforce"), Rules{}.Rewrite(ctx, c, cel)); err != nil {
@@ -349,6 +349,12 @@ func TestRules(t *testing.T) {
 		}
 		if err := write(); err == nil || !strings.Contains(err.Error(), "too many") {
 			t.Errorf("a rewritten rule stays enforced: %v", err)
+		}
+		if err := (Rules{}).Rewrite(ctx, c, &http.Rule{Name: "r", Rollback: true}); err != nil {
+			t.Fatal(err)
+		}
+		if err := write(); err == nil || !strings.Contains(err.Error(), "maximum") {
+			t.Errorf("after a rollback the schema is enforced: %v", err)
 		}
 		if err := (Rules{}).SetMode(ctx, c, "../r", "off"); err == nil || !strings.HasPrefix(err.Error(), "name: ") {
 			t.Errorf("a path as the name: %v", err)
