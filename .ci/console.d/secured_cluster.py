@@ -102,6 +102,7 @@ def collects_denials(page: Page, members: list[Api]) -> None:
         member.create(f"/sized/{i}", "9")
     for i in range(len(members)):
         page.sees(".denials", f"n{i + 1}\tsmall")
+    page.sees(".rules", "/sized/*\t3\t0\t3\t0")  # the counters of all members
 
 
 def next_sample(page: Page) -> None:

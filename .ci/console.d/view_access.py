@@ -19,6 +19,21 @@ def enter(page: Page, **values: str) -> None:
         page.replace(f"dialog [name={name}]", value)
 
 
+def tick(page: Page, *names: str) -> None:
+    """Clicks checkboxes in the dialog's list of roles or users."""
+    for name in names:
+        page.press(f"dialog .choice [value='{name}']")
+
+
+def pictures(page: Page, name: str) -> None:
+    """Makes a picture for a phone, and one for a laptop."""
+    page.size(390, 850)
+    page.picture(f"{name}-phone")
+    page.size(1280, 850)
+    page.picture(name)
+    page.size(1300, 850)
+
+
 def log_in(page: Page, user: str, password: str) -> None:
     page.press("#login")
     page.log_in(user, password)
@@ -33,7 +48,7 @@ def paste(page: Page, token: str) -> None:
 
 
 def buttons(page: Page, inside: str = "main") -> list[str]:
-    script = "return [...document.querySelectorAll(arguments[0] + ' button')].map((one) => one.innerText)"
+    script = "return [...document.querySelectorAll(arguments[0] + ' button:not(th *)')].map((one) => one.innerText)"
     return list(page.run(script, inside))
 
 
@@ -62,7 +77,8 @@ def adds_first_administrator(page: Page, api: Api) -> None:
     page.click("Access", "nav")
     assert not page.stored()  # this user has no account, and so no token
     page.click("New user")
-    enter(page, name="root", password="first", roles="admin", identities="CN=root")
+    enter(page, name="root", password="first", identities="CN=root")
+    tick(page, "admin")
     page.press("dialog [name=sasl]")
     page.click("Add", "dialog")
     page.sees("dialog .error", "is not x509:SUBJECT")
@@ -111,11 +127,21 @@ def adds_first_administrator(page: Page, api: Api) -> None:
 
 
 def manages_spaces(page: Page, api: Api) -> None:
-    """A space shows its use, and goes away with nodes only if that is confirmed."""
+    """A space shows its use. An edit saves only what was changed, and never over the change of a colleague."""
     for name in ("shop", "old"):
         page.click("New space")
-        enter(page, name=name, path=f"/{name}", nodes="10", bytes="1KiB", weight="2")
+        enter(page, name=name, path=f"/{name}", nodes="5", bytes="1KiB", weight="2")
+        if name == "old":
+            tick(page, "root")
+            pictures(page, "new-space")
         page.finish("Add")
+    assert api.send("GET", "users?name=root")["roles"] == ["admin", "old.owner"]
+    page.click("Edit", row("shop"))
+    enter(page, nodes="7")
+    api.send("PATCH", "spaces?name=shop", {"max_nodes": 9})
+    page.click("Save", "dialog")
+    page.sees("dialog .error", "another client has changed max_nodes to “9”")
+    page.finish("Cancel")
     for path in ("/old/a", "/shop/web", "/shop/web/config", "/shop/web/config/colour", "/shop/payroll"):
         api.create(path, "blue")
     page.click("Edit", row("shop"))
@@ -124,16 +150,32 @@ def manages_spaces(page: Page, api: Api) -> None:
     page.click("Save", "dialog")
     page.sees("dialog .error", "is not a size")
     enter(page, bytes="2MiB", weight="3")
+    api.send("PATCH", "spaces?name=shop", {"max_nodes": 10})
     page.finish("Save")
     page.sees(row("shop"), "of 2.0 MiB")
     space = api.send("GET", "spaces?name=shop")
     assert (space["max_nodes"], space["max_bytes"], space["weight"]) == (10, 2 << 20, 3), space
     page.sees(row("shop"), f"{space['nodes']} of 10")
-    page.picture("spaces")
+    pictures(page, "spaces")
+
+
+def removes_space(page: Page, api: Api) -> None:
+    """The question names all that goes with a space, also what a colleague adds while it is open."""
+    api.send("POST", "users", {"name": "old.jobs", "service": True})
+    api.send("POST", "tokens", {"user": "old.jobs", "comment": MARKUP})
+    api.send("POST", "roles", {"name": "auditors", "grants": [{"path": "/old", "perms": "r"}]})
     page.click("Remove", row("old"))
+    for text in ("accounts (1): old.jobs", f"“{MARKUP}” of old.jobs", "a role (1): root", "in it (1): auditors"):
+        page.sees("dialog .losses", text)
     page.click("Remove", "dialog")
     page.sees("dialog .error", "has nodes or data")
     page.press("dialog [name=force]")
+    page.lacks("dialog fieldset:disabled")
+    api.send("POST", "validators", {"name": "old:late", "paths": ["/old/b"], "cel": "false"})
+    page.click("Remove", "dialog")
+    page.sees("dialog .losses", "Deleted rules (1): old:late")
+    assert api.status("GET", "spaces?name=old") == 200
+    pictures(page, "remove-space")
     page.finish("Remove")
     page.lacks(row("old"))
 
@@ -147,14 +189,28 @@ def manages_users(page: Page, api: Api) -> None:
     enter(page, name="ops", grants="backup\nsessions")
     page.finish("Add")
     page.click("Edit", row("ops"))
+    enter(page, grants="sessions")
+    api.send("PATCH", "roles?name=ops", {"rights": ["members"]})
+    page.click("Save", "dialog")
+    page.sees("dialog .error", "another client has changed grants")
+    page.click("Cancel", "dialog")
+    page.answer("", True)
+    page.click("Edit", row("ops"))
     enter(page, grants="sessions\nrules")
     page.finish("Save")
     assert api.send("GET", "roles?name=ops")["rights"] == ["rules", "sessions"]
 
     page.click("Users", ".pages")
     page.click("Edit", row("ann"))
-    enter(page, roles="shop.owner", identities=f"x509:CN={MARKUP}")
+    enter(page, identities=f"x509:CN={MARKUP}")
     api.send("PATCH", "users?name=ann", {"roles": ["ops"]})
+    page.finish("Save")
+    page.click("Edit", row("ann"))
+    page.click("Roles", "dialog")
+    pictures(page, "edit-user")
+    enter(page, filter="owner")
+    page.lacks("dialog [value=ops]")
+    tick(page, "shop.owner")
     page.finish("Save")
     page.sees(row("ann"), MARKUP)
     assert api.send("GET", "users?name=ann")["roles"] == ["ops", "shop.owner"] and not page.count("main img")
@@ -163,21 +219,23 @@ def manages_users(page: Page, api: Api) -> None:
     page.finish("Change")
     page.sees(row("gone"), "expires in")
     assert works(api, "gone:gone's") and works(api, "gone:new")
-    page.picture("users")
+    pictures(page, "users")
     page.click("End the old password")
     enter(page, current="first")
     page.finish("End it")
     assert not works(api, "gone:gone's") and works(api, "gone:new")
     page.type("[name=filter]", "gone")
     page.lacks(row("root"))
+    api.send("POST", "tokens", {"user": "gone", "comment": "backup job"})
     page.click("Remove", row("gone"))
+    page.sees("dialog .losses", "“backup job” of gone")
     page.finish("Remove")
-    page.sees("main section", "There are none")
+    page.sees("main section", "Nothing matches")
     page.replace("[name=filter]")
     page.sees("tbody", "root")
 
 
-def manages_service_account(page: Page) -> None:
+def manages_service_account(page: Page, api: Api) -> None:
     """An owner adds a service account, gives it secrets without typing the owner's password, and removes it."""
     page.click("New service account")
     enter(page, name="shop.jobs")
@@ -186,9 +244,24 @@ def manages_service_account(page: Page) -> None:
     enter(page, password="first", again="first")
     page.finish("Change")
     page.click("New token", row("shop.jobs"))
+    enter(page, ttl="0s")
+    page.click("Create", "dialog")
+    page.sees("dialog .error", "“0s” is not a time from 1s to 3650d")
+    enter(page, ttl="1d", comment="the oldest")
     page.click("Create", "dialog")
     page.sees("dialog", "The new token of shop.jobs")
     page.finish("Done")
+    for _ in range(210):
+        api.send("POST", "tokens", {"user": "shop.jobs"})
+    page.click("Tokens", ".pages")
+    page.type("main [name=filter]", "shop.jobs")
+    page.sees(".listing", "1–50 of 211")
+    page.replace("main [name=filter]", "oldest")
+    page.click("Revoke", "tbody")
+    page.sees("dialog", "Revoke a token of shop.jobs?")
+    page.finish("Cancel")
+    page.replace("main [name=filter]")
+    page.click("Users", ".pages")
     page.click("Remove", row("shop.jobs"))
     page.finish("Remove")
 
@@ -208,19 +281,28 @@ def lets_owner_manage(page: Page, api: Api) -> None:
     enter(page, name="shop.web")
     page.finish("Add")
     page.click("Edit", row("shop.web"))
-    enter(page, grants="/shop/web/config:r\n/shop/web/config/colour:rw")
+    enter(page, grants="/shop/web/config:r\n/shop/web/config/colour:r\n/shop/web/config/colour:w")
     page.finish("Save")
     page.sees(row("shop.web"), "/shop/web/config/colour rw")
     assert "payroll" not in page.text("tbody") and "ops" in page.text("tbody")
     assert buttons(page, "tbody") == ["Edit", "Remove"]
-    page.picture("roles")
+    pictures(page, "roles")
     page.click("Users", ".pages")
+    page.click("Edit", row("ann"))
+    tick(page, "shop.owner")
+    page.click("Save", "dialog")
+    page.sees("dialog .warning", "You give up your own role shop.owner")
+    assert "shop.owner" in api.send("GET", "users?name=ann")["roles"]
+    page.finish("Give it up")
+    assert api.send("GET", "users?name=ann")["roles"] == ["ops"]
+    api.send("PATCH", "users?name=ann", {"roles": ["shop.owner"]})
     page.click("Give roles")
-    enter(page, name="bob", roles="shop.web")
+    enter(page, name="bob")
+    tick(page, "shop.web")
     page.finish("Give")
     page.sees(row("bob"), "shop.web")
     assert buttons(page, row("bob")) == ["Edit"] and "root" not in page.text("tbody")
-    manages_service_account(page)
+    manages_service_account(page, api)
 
     page.click("Check access", ".pages")
     page.type("main [name=user]", "bob")
@@ -260,7 +342,7 @@ def changes_own_secrets(page: Page, api: Api) -> None:
     page.finish("Done")
     page.sees("tbody", MARKUP)
     assert secret not in page.browser.page_source and not page.count("main img")
-    page.picture("tokens")
+    pictures(page, "tokens")
 
     paste(page, secret)
     page.sees("#login", "ann (limited)")
@@ -337,5 +419,5 @@ def asks_again(page: Page, api: Api) -> None:
     assert api.status("GET", "node?path=/shop/web/config", login="bob:replaced") == 403
 
 
-CHECKS = (adds_first_administrator, manages_spaces, manages_users, lets_owner_manage, changes_own_secrets,
+CHECKS = (adds_first_administrator, manages_spaces, removes_space, manages_users, lets_owner_manage, changes_own_secrets,
     shows_part_of_space, asks_again)  # fmt: skip

@@ -4,13 +4,14 @@ import json
 
 from grove_api import Api
 from page import Page
+from view_access import pictures
 
 SCHEMA = '{"properties":{"replicas":{"maximum":10},"id":{"maximum":12345678901234567891}}}'
 RULE = "/grove/validators/replicas"
 
 
 def writes_rules(page: Page, api: Api) -> None:
-    """A rule is tried, installed in audit mode, enforced, rewritten and removed."""
+    """A rule is tried, installed in audit mode, enforced, given an expression, rolled back, turned off and removed."""
 
     def write() -> int:
         return api.status("PUT", "node", {"path": "/deploy/web", "data": '{"replicas": 60}'}, "")
@@ -26,7 +27,6 @@ def writes_rules(page: Page, api: Api) -> None:
     page.type("dialog [name=name]", "replicas")
     page.type("dialog [name=paths]", "/deploy/*")
     page.type("dialog [name=exclude]", "/deploy/lock")
-    page.click("JSON Schema", "dialog")
     page.type("dialog [name=schema]", SCHEMA[:-1])
     page.click("Try on present nodes", "dialog")
     page.sees("dialog .error", "not JSON")
@@ -34,7 +34,7 @@ def writes_rules(page: Page, api: Api) -> None:
     page.click("Try on present nodes", "dialog")
     page.sees("dialog .result", "2 nodes validated, 1 would be refused")
     page.sees("dialog table", "/deploy/web")
-    page.picture("rule")
+    pictures(page, "rule")
     assert not api.exists(RULE)
     page.finish("Install in audit mode")
     assert SCHEMA in api.data(RULE) and write() == 200
@@ -46,7 +46,7 @@ def writes_rules(page: Page, api: Api) -> None:
     assert write() == 400
     page.sees(".denials", "refused")
     page.sees(".rules .badge", "enforce")
-    page.picture("validators")
+    pictures(page, "validators")
     page.open("/deploy/web")
     page.sees(".node-rules", "replicas")
     page.sees(".node-rules .badge", "enforce")
@@ -57,15 +57,23 @@ def writes_rules(page: Page, api: Api) -> None:
     page.open("validators")
     page.click("Edit", ".rules")
     page.sees("dialog [name=schema]", "12345678901234567891")
-    page.click("CEL", "dialog")
     page.type("dialog [name=cel]", "new.replicas <= old.replicas")
     page.click("Try on present nodes", "dialog")
     page.sees("dialog .result", "does not know who has written a node")
     page.replace("dialog [name=cel]", "new.replicas <= 55")
     page.type("dialog [name=message]", "<i>too many")
     page.finish("Save in mode enforce")
-    assert "schema" not in json.loads(api.data(RULE)) and write() == 400
-    page.sees(".denials", "<i>too many")
+    assert SCHEMA in api.data(RULE) and json.loads(api.data(RULE))["checks"][0]["message"] == "<i>too many"
+    page.click("Roll back", ".rules")
+    page.sees("dialog table", "new.replicas <= 55")
+    page.click("Try on present nodes", "dialog")
+    page.sees("dialog .result", "2 nodes validated, 1 would be refused")
+    pictures(page, "rule-rollback")
+    page.finish("Roll back")
+    assert "checks" not in json.loads(api.data(RULE)) and write() == 400
+    page.click("Turn off", ".rules")
+    page.finish("Turn off")
+    assert json.loads(api.data(RULE))["mode"] == "off"
     page.click("Audit", ".rules")
     page.finish("Audit")
     assert write() == 200
@@ -78,6 +86,37 @@ def writes_rules(page: Page, api: Api) -> None:
     page.finish("Remove")
     page.lacks(".rules")
     assert not api.exists(RULE)
+
+
+def keeps_changes_of_others(page: Page, api: Api) -> None:
+    """No dialog writes over a version of the rule that it has not shown, and a name in use is called that."""
+    rule = {"name": "replicas", "paths": ["/deploy/api"], "cel": "new.replicas <= 10", "format": "json"}
+    api.send("POST", "validators", rule, "")
+    page.click("New rule")
+    for name, text in {"name": "replicas", "paths": "/other", "cel": "false"}.items():
+        page.type(f"dialog [name={name}]", text)
+    page.click("Install in audit mode", "dialog")
+    page.sees("dialog .error", "the rule replicas exists already")
+    page.click("Cancel", "dialog")
+    page.answer("", True)
+    page.click("Edit", ".rules")
+    page.replace("dialog [name=cel]", "false")
+    api.send("PUT", "validators", {**rule, "cel": "new.replicas != 0"})
+    page.click("Save in mode audit", "dialog")
+    page.sees("dialog .error", "the rule has changed meanwhile")
+    page.click("Cancel", "dialog")
+    page.answer("", True)
+    for most, label in enumerate(("Enforce", "Roll back", "Remove"), 20):
+        page.click(label, ".rules")
+        page.sees("dialog table", "new.replicas")
+        assert "edition" not in page.text("dialog") and "strict" not in page.text("dialog")
+        api.send("PUT", "validators", {**rule, "cel": f"new.replicas != {most}"})
+        before = api.data(RULE)
+        page.click(label, "dialog")
+        page.sees("dialog table", f"!= {most}")
+        assert api.data(RULE) == before
+        page.finish(label)
+    page.lacks(".rules")
 
 
 def keeps_keys(page: Page, api: Api) -> None:
@@ -164,4 +203,4 @@ def shows_warnings(page: Page, api: Api) -> None:
     api.send("DELETE", f"node?path={RULE}")
 
 
-CHECKS = (writes_rules, keeps_keys, chooses_format, accepts_weak_rule, shows_warnings)
+CHECKS = (writes_rules, keeps_changes_of_others, keeps_keys, chooses_format, accepts_weak_rule, shows_warnings)

@@ -4,8 +4,7 @@ import * as api from "./api.js";
 import { badge, button, element, field, nodeLink, say } from "./dom.js";
 import { fail, inform } from "./notice.js";
 import { Poll } from "./poll.js";
-
-const mostShown = 200; // entries of a list
+import { listTable } from "./table.js";
 
 export const accessViews = new Map(Object.entries({ users: "Users", roles: "Roles", tokens: "Tokens", spaces: "Spaces", can: "Check access" }));
 export const allRights = ["backup", "members", "rules", "sessions"];
@@ -22,7 +21,7 @@ function from(text) {
   return last ? { after: letters.join("") + String.fromCodePoint(last.codePointAt(0) - 1) + "\u{10ffff}" } : {};
 }
 
-/** The entries of one route, and a field that narrows them. */
+/** The entries of one route, and a field that narrows them if they are too many to read. */
 export class Listing {
   /** With byUser the field selects the entries of a user, and otherwise names by their beginning. */
   constructor(route, byUser = false) {
@@ -32,12 +31,12 @@ export class Listing {
 
   async read(filter, signal) {
     const query = this.byUser ? { user: filter || undefined } : from(filter);
-    const page = await api.get(this.route, { ...query, limit: mostShown }, signal).catch((error) => {
+    const page = await api.getAll(this.route, query, signal).catch((error) => {
       if (error.name !== "NoNode") throw error;
-      return { [this.route]: [] }; // there is no such user
+      return { entries: [] }; // there is no such user
     });
-    const all = page[this.route], entries = this.byUser ? all : all.filter((entry) => entry.name.startsWith(filter));
-    return { entries, more: page.next !== undefined && entries.length === all.length };
+    const all = page.entries, entries = this.byUser ? all : all.filter((entry) => entry.name.startsWith(filter));
+    return { entries, more: page.more && entries.length === all.length };
   }
 
   /** Makes a button that runs a dialog, and then reads the list again. run must not rely on more of its row than subject. */
@@ -45,24 +44,41 @@ export class Listing {
     return button(label, () => run().then(() => this.poll.expire(), fail), { class: kind, "data-of": subject });
   }
 
-  /** Returns the whole view. draw makes a table of some entries. */
-  show(caller, about, buttons, draw) {
+  /** Returns the whole view. row makes the cells of an entry, and order sorts the entries. */
+  show(caller, about, buttons, heads, row, order = () => 0) {
+    if (this.who !== String(caller.who)) Object.assign(this, { who: String(caller.who), filter: "" });
     const input = (event) => {
       this.filter = event.target.value.trim();
       this.poll.expire();
     };
-    const known = caller.super || caller.account, narrows = caller.super || known && !this.byUser || this.filter !== "";
+    const known = caller.super || caller.account, narrows = this.poll.value?.more || this.filter !== "";
     return [pages(this.route),
       element("div", { class: "title" }, element("h1", {}, accessViews.get(this.route)), element("span", { class: "buttons" }, buttons)), say("quiet", about),
       element("div", { class: "filter", "data-of": this.route },
-        narrows && field(this.byUser ? "User" : "Name begins with", "filter", { type: "search", value: this.filter, input })),
+        narrows && field(this.byUser ? "User" : "Name begins with", "narrow", { type: "search", value: this.filter, input })),
       element("section", {}, !known ? say("", "Log in to an account, or as a superuser.") : this.poll.show(({ entries, more }) => [
-        more && say("warning", `The list ends after ${entries.length} entries.`), entries.length > 0 ? draw(entries) : say("quiet", "There are none that you may see.")]))];
+        more && say("warning", `The list ends after ${entries.length} entries. The field above finds the others.`),
+        entries.length > 0 ? listTable(this.route, heads, entries.toSorted(order), row) : say("quiet", "There are none that you may see.")]))];
   }
 }
 
+let choices = 0; // so that each list to choose from starts without a filter
+
+/**
+ * Reads a list, and returns checkboxes for its entries, with the set of the chosen names.
+ * @param {string} head @param {string} route @param {(entry: any) => boolean} offers @param {string[]} first the chosen names
+ */
+export async function choose(head, route, offers, first = []) {
+  const { entries, more } = await api.getAll(route), chosen = new Set(first);
+  const change = ({ target }) => target.type === "checkbox" && chosen[target.checked ? "add" : "delete"](target.value);
+  const row = (value) => [element("label", { class: "check" }, element("input", { type: "checkbox", name: route, value, checked: chosen.has(value) }), value)];
+  const names = [...new Set([...first, ...entries.filter(offers).map(({ name }) => name)])];
+  return { chosen, view: element("div", { class: "choice", role: "group", "aria-label": head, change }, listTable(`choice-${++choices}`, [head], names, row),
+    more && say("warning", `The list ends after ${entries.length} entries. “grove user grant” gives every role to every user.`)) };
+}
+
 /** Says what a change has done, with the warning of the server. */
-export const report = (text, { warning }) => inform(warning ? `${text} Note: ${warning}` : text);
+export const report = (text, { warning } = {}) => inform(warning ? `${text} Note: ${warning}` : text);
 
 /** Reports whether the caller manages a role. Without a role it reports whether the caller manages any. */
 export function manages(caller, role) {
@@ -87,7 +103,6 @@ export function loginAgain(dialog, caller) {
   return dialog.field("current") ? api.basic(caller.account.token.account, dialog.field("current").value) : undefined;
 }
 
-export const words = (text) => text.split(/[\s,]+/).filter(Boolean);
 export const lines = (text) => text.split("\n").map((line) => line.trim()).filter(Boolean);
 export const without = (all, others) => all.filter((one) => !others.includes(one));
 
@@ -122,5 +137,11 @@ function parseAmount(text, units, example) {
   return Math.round(amount * units[unit]);
 }
 
-export const parseDuration = (text) => parseAmount(text, { s: 1000, m: 60_000, min: 60_000, h: 3600_000, d: 86400_000 }, "a time such as 90s, 15m, 12h or 30d");
+/** Reads the lifetime of a token or of an old password. @param {string} text */
+export function parseDuration(text) {
+  const time = parseAmount(text, { s: 1000, m: 60_000, min: 60_000, h: 3600_000, d: 86400_000 }, "a time such as 90s, 15m, 12h or 30d");
+  if (time < 1000 || time > 3650 * 86400_000) throw new Error(`“${text}” is not a time from 1s to 3650d.`);
+  return time;
+}
+
 export const parseSize = (text) => parseAmount(text, { "": 1, B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 }, "a size such as 4096, 512KiB, 10MiB or 1GiB");

@@ -95,7 +95,7 @@ export async function getAll(route, query = {}, signal = undefined) {
 
 export const compute = async (path, body) => (await send("POST", path, {}, body)).json(); // changes nothing
 export const post = (path, body, login = undefined) => write("POST", path, {}, body, undefined, login);
-export const change = (path, name, body, login = undefined) => write("PATCH", path, { name }, body, undefined, login);
+export const change = (path, query, body, login = undefined) => write("PATCH", path, query, body, undefined, login);
 export const put = (path, body) => write("PUT", path, {}, body);
 export const remove = (path, query) => write("DELETE", path, query);
 

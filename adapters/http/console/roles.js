@@ -2,8 +2,9 @@
 
 import { allowanceHelp, Listing, manages, parseAllowance, report, showAllowance, without } from "./access.js";
 import * as api from "./api.js";
-import { ask, Dialog } from "./dialog.js";
-import { badge, element, field, table } from "./dom.js";
+import { Dialog } from "./dialog.js";
+import { badge, element, field } from "./dom.js";
+import { remove, saveChange } from "./guarded.js";
 
 const roles = new Listing("roles");
 
@@ -18,21 +19,25 @@ function addRole(caller) {
   });
 }
 
+/** Returns each letter of each grant, and each right, so that two spellings of a role compare as equal. */
+const valuesOf = ({ grants = [], rights = [] }) =>
+  ({ grants: [...new Set([...grants.flatMap(({ path, perms }) => [...perms].map((letter) => `${path}:${letter}`)), ...rights])].sort() });
+
 /** Sends only the differences, so that the changes of others stay. */
 async function editRole(name, caller) {
-  const { grants = [], rights = [] } = await api.get("roles", { name });
+  const role = await api.get("roles", { name }), { grants = [], rights = [] } = role;
   const text = [...grants.map(({ path, perms }) => `${path}:${perms}`), ...rights].join("\n");
   return new Dialog(`Edit ${name}`, "Save", grantsField(caller, text)).run(async (dialog) => {
     const next = parseAllowance(dialog.field("grants").value);
-    const changed = next.grants.filter((one) => !grants.some((old) => old.path === one.path && old.perms === one.perms));
+    const lettersAt = (all, path) => all.map((one) => (one.path === path ? one.perms : "")).join("");
+    const changed = next.grants.filter(({ path }) => lettersAt(next.grants, path) !== lettersAt(grants, path)); // the server joins them
     const removed = grants.filter((old) => !next.grants.some((one) => one.path === old.path)).map(({ path }) => ({ path, perms: "" }));
     const change = { grants: [...changed, ...removed], rights: without(next.rights, rights), remove_rights: without(rights, next.rights) };
-    if (Object.values(change).some((list) => list.length > 0)) report(`Changed ${name}.`, await api.change("roles", name, change));
+    await saveChange("roles", role, valuesOf, valuesOf(next), change);
   });
 }
 
-const removeRole = (name) => ask(`Remove ${name}?`, "Remove", "Its users lose what it grants at once.",
-  async () => report(`Removed ${name}.`, await api.remove("roles", { name })));
+const removeRole = (name) => remove("roles", name, "Its users lose what it grants at once.");
 
 function actions(name, account) {
   if (isBuiltIn(name)) return badge("quiet", "built in");
@@ -45,5 +50,5 @@ export const rolesView = {
   polls: [roles.poll],
   draw: (caller, account) => roles.show(caller, "Inside a space, a role and the node's ACL must both allow a request. Outside spaces, ACLs alone decide.",
     manages(caller) && roles.action("New role", "", () => addRole(account.caller), "primary"),
-    (all) => table(["name", "grants", ""], all.map((role) => [role.name, showAllowance(role), actions(role.name, account)]))),
+    ["name", "grants", ""], (role) => [role.name, showAllowance(role), actions(role.name, account)]),
 };

@@ -1,9 +1,11 @@
 // The dialog in which a user writes a schema or an expression, tries it on the present nodes, and installs it.
 
+import { lines } from "./access.js";
 import * as api from "./api.js";
 import { Code } from "./code.js";
 import { Dialog } from "./dialog.js";
 import { button, checkbox, count, element, field, fill, say, table } from "./dom.js";
+import { verified } from "./drafts.js";
 import { indent, member } from "./json.js";
 import { inform } from "./notice.js";
 import { formatFields } from "./ruleformat.js";
@@ -28,85 +30,105 @@ function trialResult(trial, { cel, checks = [] }) {
     trial.refused > trial.findings.length && say("quiet", `These are the first ${trial.findings.length}.`)];
 }
 
+/** Returns the value of a key as JSON, without the escapes in which the server stores <, > and &. @param {string} data @param {string} key */
+const jsonOf = (data, key) => member(data, key).replace(/\\(u003c|u003e|u0026|\\)/g, (all, code) => (code === "\\" ? all : JSON.parse(`"${all}"`)));
+
 /** Reads an installed rule. Its schema stays text, so that long numbers do not change. */
 async function readRule(name) {
-  const { data, stat } = await api.get("node", { path: rulePath(name), sync: true }), schema = member(data, "schema");
-  return { mode: "enforce", ...JSON.parse(data), name, schema: indent(schema) ?? schema, mzxid: stat.mzxid };
+  const { data, stat } = await api.get("node", { path: rulePath(name), sync: true }), schema = jsonOf(data, "schema");
+  return { mode: "enforce", ...JSON.parse(data), name, schema: indent(schema) ?? schema, mzxid: stat.mzxid, data };
 }
 
-/** Opens the dialog that switches the mode of a rule. The user can try the rule first. */
-export function switchMode(name, mode, action, text) {
-  const dialog = new Dialog(`Switch ${name} to ${mode}?`, action, element("p", {}, text));
-  const attempt = async () => fill(dialog.result, trialResult(await api.post("validators/try", { name }), await readRule(name)));
-  dialog.primary.before(button("Try on present nodes", () => dialog.attempt(attempt)));
-  return dialog.run(() => api.put("validators", { name, mode }));
+const hiddenKeys = ["before", "previous", "edition", "strict", "level7_reads"]; // the server sets them
+
+/** Returns the keys of a stored rule that its author has set, with their values as JSON. @param {string} data */
+function keysOf(data) {
+  return Object.fromEntries(Object.keys(JSON.parse(data)).filter((key) => !hiddenKeys.includes(key)).map((key) => [key, jsonOf(data, key)]));
 }
 
-const ownKeys = ["name", "paths", "exclude", "schema", "cel", "message", "checks", "params", "format", "descriptors", "message_type", "mode", "mzxid", "before", "previous"];
-
-/** Shows the keys of a rule that the dialog has no field for, including those of later releases. */
-function keptKeys(rule) {
-  const kept = Object.entries(rule).filter(([key]) => !ownKeys.includes(key));
-  return kept.length > 0 && say("kept", "Saving keeps ", element("code", {}, kept.map(([key, value]) => `${key}: ${JSON.stringify(value)}`).join(", ")), ".");
+/** Shows a rule, or the keys in which the next version differs from it. @param {object} now @param {object} [next] both from keysOf */
+function keyTable(now, next = undefined) {
+  const keys = Object.keys({ ...now, ...next }).filter((key) => now[key] !== next?.[key]), cell = (keyed, key) => element("code", {}, keyed[key] ?? "–");
+  return element("div", { class: "scrolls" }, table(["key", "now", ...next ? ["afterwards"] : []], keys.map((key) => [key, cell(now, key), next && cell(next, key)].filter(Boolean))));
 }
 
 /**
- * Opens the dialog for a new rule, or for the installed one with a name. The promise says whether it was saved.
+ * Shows a rule and asks before it changes the rule as it was shown. The user can try the rule first.
+ * @param {string} name @param {string} title @param {string} action @param {string} text
+ * @param {{mode: string} | {rollback: true} | null} change null removes the rule
+ */
+export function askAboutRule(name, title, action, text, change) {
+  const trial = element("div"), dialog = new Dialog(title, action, say("", text), { danger: !change || change.mode === "off", wide: true });
+  const attempt = async () => fill(trial, trialResult(await api.post("validators/try", { name, rollback: change.rollback }), await readRule(name)));
+  if (change && change.mode !== "off") dialog.primary.before(button("Try on present nodes", () => dialog.attempt(attempt)));
+  return dialog.review(async () => {
+    const rule = await readRule(name), now = keysOf(rule.data);
+    const earlier = { ...keysOf(member(rule.data, "before") || rule.data), ...rule.previous && { module: JSON.stringify(rule.previous) } };
+    dialog.show(action, keyTable(now, change?.rollback && earlier), fill(trial));
+    return { mzxid: rule.mzxid, wanted: change?.rollback ? earlier : { ...now, mode: JSON.stringify(change?.mode) } };
+  }, ({ mzxid, wanted }) => verified(
+    change ? api.put("validators", { name, mzxid, ...change }) : api.transact([{ op: "check", path: rulePath(name), mzxid }, { op: "delete", path: rulePath(name) }]),
+    () => readRule(name).then(({ data }) => change && isSame(keysOf(data), wanted), (error) => !change && error.name === "NoNode")));
+}
+
+const isSame = (a, b) => Object.keys({ ...a, ...b }).every((key) => a[key] === b[key]);
+const ownKeys = ["paths", "exclude", "schema", "cel", "message", "checks", "params", "format", "descriptors", "message_type", "mode"];
+
+/** Shows the keys of a rule that the dialog has no field for, including those of later releases. */
+function keptKeys(rule) {
+  const kept = Object.entries(keysOf(rule.data)).filter(([key]) => !ownKeys.includes(key));
+  return kept.length > 0 && say("kept", "Saving keeps ", element("code", {}, kept.map(([key, value]) => `${key}: ${value}`).join(", ")), ".");
+}
+
+/**
+ * Opens the dialog for a new rule, or for an installed one from the list. The promise says whether it was saved.
  * With a space, the name of a new rule begins with that of the space.
  */
-export async function editRule(name, anonymous = false, space = undefined) {
+export async function editRule({ name = "", outdated, upgradable }, anonymous = false, space = undefined) {
   const old = name ? await readRule(name) : null, action = old ? `Save in mode ${old.mode}` : "Install in audit mode";
-  const codes = { schema: new Code("JSON Schema", "schema", () => true), cel: new Code("CEL expression", "cel", () => false) };
-  const message = field("Message for a refused client (optional)", "message", { value: old?.message });
-  const checks = old?.checks && new Code("Expressions and their messages, as JSON", "checks", () => true);
-  if (checks) checks.value = JSON.stringify(old.checks, null, 2);
-  const parts = { schema: element("div", {}, codes.schema.view), cel: element("div", {}, !checks && codes.cel.view, !checks && message) }, tabs = {};
-  const format = formatFields(old);
-  let kind;
-  const choose = (chosen) => {
-    kind = chosen;
-    for (const one of Object.keys(parts)) {
-      parts[one].hidden = one !== kind;
-      tabs[one].setAttribute("aria-pressed", String(one === kind));
-    }
-    fill(dialog.result);
+  const code = (label, key, value = "") => {
+    const made = Object.assign(new Code(label, key, () => key !== "cel"), { value });
+    made.input.placeholder = examples[key] ? `such as ${examples[key]}` : "";
+    return [say("label", label), made.view];
   };
-  for (const [one, label] of [["schema", "JSON Schema"], ["cel", "CEL"]]) {
-    codes[one].value = old?.[one] ?? "";
-    codes[one].input.placeholder = examples[one];
-    tabs[one] = button(label, () => choose(one));
-  }
+  const format = formatFields(old);
   const dialog = new Dialog(old ? `Rule ${name}` : "New rule", action, [
     element("div", { class: "pair" }, field("Name", "name", { required: true, value: space ? `${space.name}:` : name, readonly: !!old, autofocus: !old }),
       field("Paths, one pattern on a line", "paths", { rows: 2, required: true, value: old?.paths.join("\n"), placeholder: `${space?.path ?? "/config"}/**` })),
     field("Excluded paths, such as locks and markers (optional)", "exclude", { rows: 2, value: old?.exclude?.join("\n") }),
-    !old?.defaults && element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel, checks?.view, format.view,
-    field("Node with parameters for expressions (optional)", "params", { value: old?.params, placeholder: "/limits/{2}" }), old && keptKeys(old),
+    code("JSON Schema; optional beside an expression", "schema", old?.schema),
+    old?.checks?.length > 0 ? code("Expressions and their messages, as JSON", "checks", JSON.stringify(old.checks, null, 2))
+      : [code("CEL expression; optional beside a schema", "cel", old?.cel), field("Message when the expression is false (optional)", "message", { value: old?.message })],
+    format.view, field("Node with parameters for expressions (optional)", "params", { value: old?.params, placeholder: "/limits/{2}" }), old && keptKeys(old),
+    (outdated || upgradable) && say("warning", "Saving also makes this older rule work like a new rule, so try it first."),
     checkbox("Accept a rule that checks less than it seems to (allow_weak)", "allow_weak"),
-    say("quiet", old?.mode === "enforce" ? "This rule is enforced, so a change applies to writes at once."
-      : old?.mode === "warn" ? "The server accepts every write, and warns of those that break the rule."
-        : "In audit mode the server accepts every write, and lists those that the rule would refuse."),
+    say("quiet", { enforce: "This rule is enforced, so a change applies to writes at once.", off: "This rule is off, and stays off.",
+      warn: "The server accepts every write, and warns of those that break the rule." }[old?.mode] ??
+      "In audit mode the server accepts every write, and lists those that the rule would refuse."),
     anonymous && say("warning", "You are not logged in, so every client can change this rule."),
   ], { wide: true });
-  const patterns = (key) => dialog.field(key).value.split("\n").map((line) => line.trim()).filter(Boolean);
-  const rule = async () => ({
-    name: dialog.field("name").value, paths: patterns("paths"), exclude: patterns("exclude"),
-    [kind]: codes[kind].value, message: kind === "cel" && !checks ? dialog.field("message").value : "",
-    params: dialog.field("params").value, checks: JSON.parse(checks?.value.trim() || "[]"), ...await format.keys(),
-    allow_weak: dialog.field("allow_weak").checked,
-  });
+  const first = Object.fromEntries(ownKeys.map((key) => [key, dialog.field(key)?.value]));
+  const read = (key, parse = String) => (dialog.field(key)?.value === first[key] && old?.[key]) || parse(dialog.field(key)?.value ?? ""); // a field can alter a text
+  const rule = async () => {
+    const [schema, cel, message, params] = ["schema", "cel", "message", "params"].map((key) => read(key, (text) => (text.trim() ? text : "")));
+    const expressions = schema && cel ? { checks: [{ cel, message }] } : { cel, message, checks: read("checks", (text) => JSON.parse(text.trim() || "[]")) };
+    return {
+      name: dialog.field("name").value, paths: read("paths", lines), exclude: read("exclude", lines), schema, params, ...expressions,
+      ...await format.keys(), allow_weak: dialog.field("allow_weak").checked,
+    };
+  };
   const attempt = async () => {
     fill(dialog.result);
     const tried = await rule();
     fill(dialog.result, trialResult(await api.post("validators/try", tried), tried));
+    dialog.primary.scrollIntoView();
   };
   dialog.primary.before(button("Try on present nodes", () => dialog.attempt(attempt)));
   dialog.form.addEventListener("input", () => fill(dialog.result));
-  choose(old && !old.schema ? "cel" : "schema");
   return dialog.run(async () => {
-    if (old && (await readRule(name)).mzxid !== old.mzxid) throw new Error("The rule has changed meanwhile, so nothing is saved. Copy your text, and open it again.");
-    const saved = await rule();
-    await (old ? api.put : api.post)("validators", saved);
+    const saved = await rule(), text = (key, value) => JSON.stringify(key === "schema" && value ? JSON.parse(value) : value?.length ? value : "");
+    const isMade = (now) => now.mode === (old?.mode ?? "audit") && Object.keys(saved).every((key) => text(key, now[key]) === text(key, saved[key]));
+    await verified(old ? api.put("validators", { ...saved, mzxid: old.mzxid }) : api.post("validators", saved), () => readRule(saved.name).then(isMade));
     inform(`The rule ${saved.name} is saved in mode ${old?.mode ?? "audit"}.`);
   });
 }

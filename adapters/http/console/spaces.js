@@ -1,9 +1,10 @@
 // The view of the spaces, each with its use of its limits.
 
-import { Listing, parseSize, report } from "./access.js";
+import { choose, Listing, parseSize, report } from "./access.js";
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
-import { bytes, checkbox, element, field, nodeLink, number, say, table } from "./dom.js";
+import { bytes, checkbox, element, field, nodeLink, number, say } from "./dom.js";
+import { remove, saveChange } from "./guarded.js";
 import { gauge, useList, uses } from "./uses.js";
 
 const spaces = new Listing("spaces");
@@ -23,24 +24,25 @@ const settingsIn = (dialog) => ({
   max_nodes: Number(dialog.field("nodes").value), max_bytes: parseSize(dialog.field("bytes").value || "0"), weight: Number(dialog.field("weight").value),
 });
 
-function addSpace() {
-  return new Dialog("New space", "Add", [field("Name", "name", { required: true, autofocus: true }), field("Path", "path", { required: true }), settingFields({ weight: 1 }),
-    say("quiet", "Clients without a role lose the nodes at this path at once.")]).run(async (dialog) => {
-    const name = dialog.field("name").value;
-    report(`Added ${name}. Give its owners the role ${name}.owner.`, await api.post("spaces", { name, path: dialog.field("path").value, ...settingsIn(dialog) }));
+async function addSpace() {
+  const owners = await choose("Owners", "users", ({ name, space }) => !space && !name.includes("/"));
+  return new Dialog("New space", "Add", [field("Name", "name", { required: true, autofocus: true }), field("Path", "path", { required: true }), owners.view,
+    settingFields({ weight: 1 }), say("quiet", "Clients without a role lose the nodes at this path at once.")]).run(async (dialog) => {
+    const name = dialog.field("name").value, role = `${name}.owner`, notes = owners.chosen.size > 0 ? [] : [`Give its owners the role ${role}.`];
+    const added = await api.post("spaces", { name, path: dialog.field("path").value, ...settingsIn(dialog) });
+    for (const owner of owners.chosen) {
+      await api.change("users", { name: owner }, { roles: [role] }).catch((error) => notes.push(`Give ${owner} the role ${role}, which has failed: ${error.message}.`));
+    }
+    report([`Added ${name}.`, ...notes].join(" "), added);
   });
 }
 
 async function editSpace(name) {
-  return new Dialog(`Edit ${name}`, "Save", settingFields(await api.get("spaces", { name })))
-    .run(async (dialog) => report(`Changed ${name}.`, await api.change("spaces", name, settingsIn(dialog))));
+  const space = await api.get("spaces", { name }), valuesOf = (one) => ({ max_nodes: 0, max_bytes: 0, ...one });
+  return new Dialog(`Edit ${name}`, "Save", settingFields(space)).run((dialog) => saveChange("spaces", space, valuesOf, settingsIn(dialog)));
 }
 
-function removeSpace(name) {
-  return new Dialog(`Remove ${name}?`, "Remove", [say("", "Its roles are removed too. Its nodes stay, and only their ACLs protect them."),
-    checkbox("Remove it even if it has nodes", "force")], { danger: true })
-    .run(async (dialog) => report(`Removed ${name}.`, await api.remove("spaces", { name, force: dialog.field("force").checked })));
-}
+const removeSpace = (name) => remove("spaces", name, "Its nodes stay, and only their ACLs protect them.", checkbox("Remove it even if it has nodes or rules", "force"));
 
 /** Shows the uses of a space that have no column. */
 function otherUses({ name }) {
@@ -58,5 +60,5 @@ export const spacesView = {
   polls: [spaces.poll, uses],
   draw: (caller) => spaces.show(caller, "A space is the subtree of a team, with quotas and a share of the writes. Its owners manage its roles.",
     caller.super && spaces.action("New space", "", addSpace, "primary"),
-    (all) => table(["name", "path", "nodes", "size", "other limits", "writes per second", "weight", ""], all.map((space) => row(space, caller)))),
+    ["name", "path", "nodes", "size", "other limits", "writes per second", "weight", ""], (space) => row(space, caller)),
 };

@@ -3,7 +3,7 @@
 import { allowanceHelp, Listing, loginAgain, ownsSecrets, parseAllowance, parseDuration, passwordAgain, report, showAllowance } from "./access.js";
 import * as api from "./api.js";
 import { ask, Dialog } from "./dialog.js";
-import { ago, ahead, badge, button, element, field, say, table } from "./dom.js";
+import { ago, ahead, badge, button, element, field, say } from "./dom.js";
 
 const tokens = new Listing("tokens", true);
 
@@ -32,15 +32,16 @@ function showOnce({ token, account }) {
   return dialog.run();
 }
 
-const revokeToken = (id) => ask(`Revoke the token ${id}?`, "Revoke", "It stops working at once, and its connections close.",
-  async () => report(`Revoked the token ${id}.`, await api.remove("tokens", { id })));
+const revokeToken = ({ id, account, comment }) => ask(`Revoke a token of ${account}?`, "Revoke",
+  `The token ${id}${comment ? ` (“${comment}”)` : ""} stops working at once, and its connections close.`,
+  async () => report(`Revoked the token ${id} of ${account}.`, await api.remove("tokens", { id })));
 
 function row(token, caller) {
   const marks = [token.id === caller.account?.token?.id && badge("good", "this page"), token.external && badge("quiet", "SSO")];
   const roles = token.external ? `the roles: ${token.roles?.join(", ") ?? "none"}` : "all that the user may do";
   return [[element("code", {}, token.id), marks.map((mark) => mark && [" ", mark])], token.account, token.comment, token.limit ? showAllowance(token.limit) : roles,
     ago(token.created), ahead(token.expires),
-    token.revoked ? badge("error", "revoked") : tokens.action("Revoke", token.id, () => revokeToken(token.id), "small danger")];
+    token.revoked ? badge("error", "revoked") : tokens.action("Revoke", token.id, () => revokeToken(token), "small danger")];
 }
 
 export const tokensView = {
@@ -48,5 +49,5 @@ export const tokensView = {
   draw: (caller, account) => tokens.show(caller, "A token logs in as its user until it expires or is revoked. " +
     "Tokens that you create for yourself end with your password. An SSO token is listed after its first use.",
     ownsSecrets(caller, caller.account?.accounts[0]) && tokens.action("New token", "", () => addToken(account.caller), "primary"),
-    (all) => table(["id", "user", "comment", "allows", "created", "expires", ""], all.toSorted((a, b) => b.created - a.created).map((token) => row(token, caller)))),
+    ["id", "user", "comment", "allows", "created", "expires", ""], (token) => row(token, caller), (a, b) => b.created - a.created),
 };

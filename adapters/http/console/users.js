@@ -1,16 +1,18 @@
 // The view of the accounts: their roles, linked identities and passwords.
 
-import { lines, Listing, loginAgain, manages, ownsSecrets, parseDuration, passwordAgain, report, without, words } from "./access.js";
+import { choose, lines, Listing, loginAgain, manages, ownsSecrets, parseDuration, passwordAgain, report, without } from "./access.js";
 import * as api from "./api.js";
-import { ask, Dialog } from "./dialog.js";
-import { ago, ahead, badge, checkbox, element, field, say, table } from "./dom.js";
+import { Dialog } from "./dialog.js";
+import { ago, ahead, badge, checkbox, element, field, say } from "./dom.js";
+import { remove, review, saveChange } from "./guarded.js";
 import { addToken } from "./tokens.js";
 
 const users = new Listing("users");
 
 const newPassword = (label, properties) => field(label, "password", { type: "password", autocomplete: "new-password", ...properties });
 const saslBox = (checked) => checkbox("It also works with SASL DIGEST-MD5, which needs a fast hash", "sasl", checked);
-const rolesField = (value) => field("Roles, separated by commas", "roles", { value });
+const chooseRoles = (offers, first) => choose("Roles", "roles", ({ name }) => offers(name), first);
+const isOfKeys = (name) => name.includes("/"); // etcd's users have only etcd's roles
 const identitiesField = (value) => field("Linked identities, one per line: x509:SUBJECT or sasl:PRINCIPAL", "identities", { rows: 2, value });
 const identitiesOf = (user) => (user.identities ?? []).map(({ scheme, id }) => `${scheme}:${id}`);
 
@@ -20,47 +22,58 @@ function parseIdentity(text) {
   return { scheme, id };
 }
 
-function addUser() {
+async function addUser() {
+  const roles = await chooseRoles((role) => !isOfKeys(role));
   return new Dialog("New user", "Add", [field("Name", "name", { required: true, autofocus: true }), newPassword("Password; empty for none"), saslBox(false),
-    rolesField(""), identitiesField("")]).run(async (dialog) => {
-    const [name, password, roles, identities] = ["name", "password", "roles", "identities"].map((key) => dialog.field(key).value);
+    roles.view, identitiesField("")]).run(async (dialog) => {
+    const [name, password, identities] = ["name", "password", "identities"].map((key) => dialog.field(key).value);
     report(`Added ${name}.`, await api.post("users",
-      { name, password: password || undefined, sasl: dialog.field("sasl").checked, roles: words(roles), identities: lines(identities).map(parseIdentity) }));
+      { name, password: password || undefined, sasl: dialog.field("sasl").checked, roles: [...roles.chosen], identities: lines(identities).map(parseIdentity) }));
   });
 }
 
-function addService() {
+async function addService(caller) {
+  const roles = await chooseRoles((role) => role.includes(".") && !isOfKeys(role) && manages(caller, role));
   return new Dialog("New service account", "Add", [field("Name", "name", { required: true, autofocus: true, placeholder: "SPACE.NAME" }),
-    newPassword("Password; empty for none"), rolesField("")]).run(async (dialog) => {
-    const [name, password, roles] = ["name", "password", "roles"].map((key) => dialog.field(key).value);
-    report(`Added ${name}.`, await api.post("users", { name, service: true, password: password || undefined, roles: words(roles) }));
+    newPassword("Password; empty for none"), roles.view]).run(async (dialog) => {
+    const [name, password] = ["name", "password"].map((key) => dialog.field(key).value);
+    report(`Added ${name}.`, await api.post("users", { name, service: true, password: password || undefined, roles: [...roles.chosen] }));
   });
 }
 
-/** Sends only the differences, so that the changes of others stay. */
+/** Sends only the differences, so that the changes of others stay. It asks before the caller gives up a role that manages others. */
 async function editUser(name, caller) {
-  const user = await api.get("users", { name }), had = (user.roles ?? []).filter((role) => manages(caller, role)), linked = identitiesOf(user);
-  return new Dialog(`Edit ${name}`, "Save", [rolesField(had.join(", ")), caller.super && identitiesField(linked.join("\n"))]).run(async (dialog) => {
-    const roles = words(dialog.field("roles").value), links = caller.super ? lines(dialog.field("identities").value) : linked;
-    const change = {
+  const valuesOf = (one) => ({ roles: (one.roles ?? []).filter((role) => manages(caller, role)).sort(), identities: identitiesOf(one).sort() });
+  const user = await api.get("users", { name }), { roles: had, identities: linked } = valuesOf(user);
+  const list = await chooseRoles((role) => manages(caller, role) && isOfKeys(role) === isOfKeys(name) && role.startsWith(user.space ? `${user.space}.` : ""), had);
+  return new Dialog(`Edit ${name}`, "Save", [list.view, caller.super && identitiesField(linked.join("\n"))]).run(async (dialog) => {
+    const roles = [...list.chosen].sort(), links = caller.super ? lines(dialog.field("identities").value).sort() : linked;
+    const own = without(had, roles).filter((role) => caller.account?.accounts.includes(name) && /^admin$|\.owner$/.test(role)).join(" and ");
+    const question = own && say("warning", `You give up your own role ${own}, and may not be able to get it back yourself.`);
+    if (question && dialog.result.textContent !== question.textContent) {
+      dialog.show("Give it up", question);
+      dialog.form.addEventListener("input", () => dialog.show("Save"), { once: true });
+      return false;
+    }
+    await saveChange("users", user, valuesOf, { roles, identities: links }, {
       roles: without(roles, had), remove_roles: without(had, roles),
       identities: without(links, linked).map(parseIdentity), remove_identities: without(linked, links).map(parseIdentity),
-    };
-    if (Object.values(change).some((list) => list.length > 0)) report(`Changed ${name}.`, await api.change("users", name, change));
+    });
   });
 }
 
 /** Lets an owner give roles to a user that its list lacks. */
-function giveRoles() {
-  return new Dialog("Give roles", "Give", [field("User", "name", { required: true, autofocus: true }),
-    field("Roles, separated by commas", "roles", { required: true })]).run(async (dialog) => {
+async function giveRoles(caller) {
+  const roles = await chooseRoles((role) => manages(caller, role));
+  return new Dialog("Give roles", "Give", [field("User", "name", { required: true, autofocus: true }), roles.view]).run(async (dialog) => {
     const name = dialog.field("name").value;
-    report(`Changed ${name}.`, await api.change("users", name, { roles: words(dialog.field("roles").value) }));
+    if (roles.chosen.size === 0) throw new Error("choose at least one role.");
+    report(`Changed ${name}.`, await api.change("users", { name }, { roles: [...roles.chosen] }));
   });
 }
 
 async function changePassword(name, account) {
-  const { caller } = account, user = await api.get("users", { name });
+  const { caller } = account, { entry: user, guard } = await review("change", "users", name);
   return new Dialog(`Password of ${name}`, "Change", [!user.space && passwordAgain(caller), newPassword("New password", { required: true }),
     field("The new one again", "again", { type: "password", autocomplete: "new-password", required: true }), saslBox(user.passwords?.[0].sasl),
     user.passwords && [field("Keep the old one for", "keep", { placeholder: "such as 1h" }),
@@ -69,18 +82,18 @@ async function changePassword(name, account) {
     if (password !== dialog.field("again").value) throw new Error("The two new passwords differ.");
     const change = { password, sasl: dialog.field("sasl").checked, keep_old: keep ? parseDuration(keep) : undefined };
     report(`Changed the password of ${name}.`,
-      await account.replacingPassword(name, password, () => api.change("users", name, change, loginAgain(dialog, caller))));
+      await account.replacingPassword(name, password, () => api.change("users", { name, guard }, change, loginAgain(dialog, caller))));
   });
 }
 
-function endOldPassword(name, space, caller) {
+async function endOldPassword(name, space, caller) {
+  const { guard } = await review("change", "users", name);
   return new Dialog(`End the old password of ${name}?`, "End it", [say("", "Its connections and the tokens that it has created end too."),
     !space && passwordAgain(caller)], { danger: true })
-    .run(async (dialog) => report("Ended the old password.", await api.change("users", name, { drop_old: true }, loginAgain(dialog, caller))));
+    .run(async (dialog) => report("Ended the old password.", await api.change("users", { name, guard }, { drop_old: true }, loginAgain(dialog, caller))));
 }
 
-const removeUser = (name) => ask(`Remove ${name}?`, "Remove", "Its passwords, tokens and sessions end at once, and with them its locks.",
-  async () => report(`Removed ${name}.`, await api.remove("users", { name })));
+const removeUser = (name) => remove("users", name, "Its passwords, sessions and leases end at once, and with them its locks and ephemeral nodes.");
 
 function passwords({ created, passwords: all }) {
   if (!created) return "–"; // an owner does not see them
@@ -100,9 +113,9 @@ function actions({ name, space, passwords: all = [] }, account) {
 export const usersView = {
   polls: [users.poll],
   draw: (caller, account) => users.show(caller, "An account works with every protocol. ACLs name it as sasl:NAME. The owner of a space sees who has its roles.",
-    manages(caller) && element("span", { class: "buttons" }, users.action("New service account", "", addService),
-      caller.super ? users.action("New user", "", addUser, "primary") : users.action("Give roles", "", giveRoles, "primary")),
-    (all) => table(["name", "roles", "linked identities", "password", ""], all.map((user) => [
+    manages(caller) && element("span", { class: "buttons" }, users.action("New service account", "", () => addService(account.caller)),
+      caller.super ? users.action("New user", "", addUser, "primary") : users.action("Give roles", "", () => giveRoles(account.caller), "primary")),
+    ["name", "roles", "linked identities", "password", ""], (user) => [
       user.name, (user.roles ?? []).map((role) => [badge(role === "admin" ? "warning" : "good", role), " "]),
-      element("ul", {}, identitiesOf(user).map((one) => element("li", {}, element("code", {}, one)))), passwords(user), actions(user, account)]))),
+      element("ul", {}, identitiesOf(user).map((one) => element("li", {}, element("code", {}, one)))), passwords(user), actions(user, account)]),
 };

@@ -1,23 +1,23 @@
 // The view of the validators: the rules, and the writes that they have refused on all members.
 
 import * as api from "./api.js";
-import { ask } from "./dialog.js";
-import { ago, badge, button, element, nodeLink, number, say, table, userNames } from "./dom.js";
+import { ago, badge, button, element, nodeLink, number, say, userNames } from "./dom.js";
 import { fail } from "./notice.js";
 import { Poll } from "./poll.js";
-import { editRule, switchMode } from "./ruleform.js";
+import { askAboutRule, editRule } from "./ruleform.js";
 import { pathsOf, rulePath } from "./rulepaths.js";
+import { listTable } from "./table.js";
 
 /** Returns the rules, each with whether the caller may change it, and whether the caller may add rules outside spaces. */
 async function readRules(signal) {
   const can = (query) => api.get("can", query, signal).then(({ allowed }) => allowed, () => true); // without an answer the server decides later
-  const [{ validators: all }, operator] = await Promise.all([api.get("validators", {}, signal), can({ operation: "rules" })]);
+  const [{ validators: all, totals, missing = [] }, operator] = await Promise.all([api.get("validators", { totals: true }, signal), can({ operation: "rules" })]);
   const groups = Map.groupBy(all, ({ name }) => name.replace(/:.*/, ":")); // the rules of a space have the same permissions
   await Promise.all([...groups.values()].map(async (group) => {
     const editable = operator || await can({ operation: "write", path: rulePath(group[0].name) });
-    for (const rule of group) rule.editable = editable;
+    for (const rule of group) Object.assign(rule, { editable }, totals?.[rule.name]);
   }));
-  return { all, operator };
+  return { all, operator, missing };
 }
 
 const rules = new Poll(readRules, 2);
@@ -29,15 +29,16 @@ function action(label, name, run, kind = "small") {
   return button(label, () => run().then(() => rules.expire(), fail), { class: kind, "data-of": name });
 }
 
-function actions({ name, kind, mode }) {
-  const setMode = (label, next, text) => mode !== next &&
-    action(label, name, () => switchMode(name, next, label, text));
-  return element("span", { class: "buttons" }, (kind === "schema" || kind === "cel") && action("Edit", name, () => editRule(name)),
+function actions(rule) {
+  const { name, kind, mode } = rule, ask = (label, title, text, change, style) => action(label, name, () => askAboutRule(name, title, label, text, change), style);
+  const setMode = (label, next, text) => mode !== next && ask(label, `Switch ${name} to ${next}?`, text, { mode: next });
+  return element("span", { class: "buttons" }, (kind === "schema" || kind === "cel") && action("Edit", name, () => editRule(rules.value.all.find((one) => one.name === name))),
     setMode("Enforce", "enforce", "All members then refuse the writes that break the rule."),
     setMode("Warn", "warn", "The members then accept every write, and warn the client of one that breaks the rule."),
     setMode("Audit", "audit", "The members then accept every write, and list those that break the rule."),
-    action("Remove", name, () => ask(`Remove ${name}?`, "Remove", "The rule is deleted, and validates no more writes.",
-      () => api.remove("node", { path: rulePath(name) })), "small danger"));
+    setMode("Turn off", "off", "The members then keep the rule, but validate no write with it."),
+    rule.has_previous && ask("Roll back", `Roll back ${name}?`, "The previous version replaces this one at once. A second rollback undoes that.", { rollback: true }),
+    ask("Remove", `Remove ${name}?`, "The rule is deleted with its previous version, and validates no more writes.", null, "small danger"));
 }
 
 /** Shows the log lines and the panic of a module. The server sends them only to those who manage the rule. */
@@ -51,12 +52,13 @@ function state(rule) {
     problem && element("span", { class: "error" }, " ", problem), trace(rule.last_trace)];
 }
 
-function ruleTable({ all }) {
+function ruleTable({ all, missing }) {
   if (all.length === 0) return say("quiet", "There are no rules that you may see. A rule refuses the writes that break a JSON Schema, an expression or a module.");
-  return [table(["name", "kind", "mode", "paths", "checked", "refused", "would refuse", "failures", ""], all.map((rule) => [
+  return [listTable("rules", ["name", "kind", "mode", "paths", "checked", "refused", "would refuse", "failures", ""], all, (rule) => [
     nodeLink(rulePath(rule.name), rule.name), rule.kind, state(rule), element("code", {}, pathsOf(rule)),
-    number(rule.calls), number(rule.denied), number(rule.audited), number(rule.failed), rule.editable && actions(rule)]), { class: "rules" }),
-  say("quiet", "The numbers count the writes of this member's clients.")];
+    number(rule.calls), number(rule.denied), number(rule.audited + rule.warned), number(rule.failed), rule.editable && actions(rule)]),
+  missing.length > 0 ? say("warning", `The numbers lack the writes through ${missing.join(", ")}, which did not answer.`)
+    : say("quiet", "The numbers count the writes through all members. A member starts at 0 when it restarts.")];
 }
 
 function countTable({ counts: all, missing, overflow }) {
@@ -66,7 +68,7 @@ function countTable({ counts: all, missing, overflow }) {
   return [missing.length > 0 && say("warning", `The table is incomplete: counts of ${missing.join(", ")} are missing.`),
     overflow.length > 0 && say("warning", `The table is incomplete: a member has reached its limit of writers for ${overflow.join(", ")}.`),
     all.length === 0 ? say("quiet", "No rule in audit mode has counted a write to a node that you may read.")
-      : table(["rule", "who", "writes", "first", "last", "path", "reason"], all.map(row), { class: "audited" })];
+      : listTable("audited", ["rule", "who", "writes", "first", "last", "path", "reason"], all, row)];
 }
 
 function denialTable({ denials: all, missing }) {
@@ -77,12 +79,12 @@ function denialTable({ denials: all, missing }) {
   };
   return [missing.length > 0 && say("warning", `The list lacks the denials of ${missing.join(", ")}, which did not answer.`),
     all.length === 0 ? say("quiet", "There are none for nodes that you may read. Each member keeps its last 256 until it restarts.")
-      : table(["when", "member", "rule", "write", "result", "reason", "who"], all.map(row), { class: "denials" })];
+      : listTable("denials", ["when", "member", "rule", "write", "result", "reason", "who"], all, row)];
 }
 
 /** Opens the dialog for a new rule of an Account. */
 function newRule({ caller, spaces }) {
-  return editRule("", caller.who.every((one) => one.startsWith("ip:")), spaces.find(({ name }) => caller.account.owns?.includes(name)));
+  return editRule({}, caller.who.every((one) => one.startsWith("ip:")), spaces.find(({ name }) => caller.account.owns?.includes(name)));
 }
 
 export const validatorsView = {
