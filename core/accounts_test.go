@@ -653,7 +653,7 @@ func TestGateRefusesAStrangerUntilItLogsIn(t *testing.T) {
 				refusals++
 			}
 		}
-		if refusals != 1 || !c.Info().Guarded {
+		if refusals != 1 {
 			t.Errorf("the audit log has %d refusals, and the session is %+v", refusals, c.Info())
 		}
 		c.must(accountLogin("fred:file"))

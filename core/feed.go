@@ -62,7 +62,7 @@ func (n *Node) Follow(_ context.Context, want sdk.Following) (sdk.Feed, error) {
 	return n.follow(nil, want)
 }
 
-// FollowAs implements sdk.IdentityReader.
+// FollowAs implements sdk.Host.
 func (n *Node) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return nil, err

@@ -15,8 +15,6 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-var _ sdk.Locator = (*Node)(nil)
-
 // clientsTime is how long another member may take to tell its clients.
 const clientsTime = time.Second
 
@@ -28,7 +26,7 @@ type clientTold struct {
 	Who       []sdk.Identity `json:"who"`       // as others may see it
 }
 
-// Clients implements sdk.Locator. Other members are asked at once. One that does not answer in time has no clients in the
+// Clients implements sdk.Host. Other members are asked at once. One that does not answer in time has no clients in the
 // result.
 func (n *Node) Clients(ctx context.Context) map[int64]sdk.ClientState {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.scale().Of(clientsTime))
@@ -76,12 +74,10 @@ func (c *connections) clientsHere() []clientTold {
 	return list
 }
 
-var _ sdk.Inspector = (*Node)(nil)
-
 // listed is how much is copied for a list before the state is let go for others.
 const listed = 1024
 
-// Sessions implements sdk.Inspector. The list is made in stretches, so that nobody waits for it, and is not of one moment:
+// Sessions implements sdk.Host. The list is made in stretches, so that nobody waits for it, and is not of one moment:
 // what was there all the while is in it once.
 func (n *Node) Sessions(ctx context.Context) ([]sdk.SessionState, error) {
 	if err := n.mayAnswer(ctx, needData); err != nil {

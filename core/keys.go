@@ -19,9 +19,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/budget"
 )
 
-var _ sdk.KeyReader = (*Node)(nil)
-
-// ReadKeys implements sdk.KeyReader.
+// ReadKeys implements sdk.Host.
 func (n *Node) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return nil, err
@@ -29,7 +27,7 @@ func (n *Node) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, t
 	return n.keys.read(ctx, keyRead{root: root, revision: revision, txn: txn})
 }
 
-// KeyEvents implements sdk.KeyReader.
+// KeyEvents implements sdk.Host.
 func (n *Node) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return sdk.KeyEvents{}, err
@@ -37,7 +35,7 @@ func (n *Node) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan
 	return n.revisions.Events(ctx, root, span, from)
 }
 
-// KeyEventPage implements sdk.KeyEventPager.
+// KeyEventPage implements sdk.Host.
 func (n *Node) KeyEventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return sdk.KeyEventPage{}, err
@@ -45,7 +43,7 @@ func (n *Node) KeyEventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeyS
 	return n.revisions.EventPage(ctx, root, span, from, offset)
 }
 
-// KeyStatus implements sdk.KeyReader.
+// KeyStatus implements sdk.Host.
 func (n *Node) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	if err := n.mayAnswer(ctx, needAccounts); err != nil {
 		return sdk.KeyStatus{}, err
@@ -246,9 +244,7 @@ func (c *keyRead) evaluate(newest keys.View, zxid int64, held *fsm.State) (resul
 	return result, err
 }
 
-var _ sdk.KeyGetter = (*Node)(nil)
-
-// GetKeys implements sdk.KeyGetter.
+// GetKeys implements sdk.Host.
 func (n *Node) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyRoot, request sdk.KeyRequest) (none sdk.KeyStepResult, err error) {
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return none, err
@@ -387,9 +383,7 @@ func (g *keyGet) filter(view keys.View, held *fsm.State) keys.View {
 	}}
 }
 
-var _ sdk.KeyChecker = (*Node)(nil)
-
-// CheckKeys implements sdk.KeyChecker.
+// CheckKeys implements sdk.Host.
 func (n *Node) CheckKeys(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity, reads []sdk.KeyRead) error {
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return err

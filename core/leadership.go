@@ -452,9 +452,7 @@ const (
 	drainTime = time.Second
 )
 
-var _ sdk.OutageReporter = (*Node)(nil)
-
-// AwaitOutage implements sdk.OutageReporter.
+// AwaitOutage implements sdk.Host.
 func (n *Node) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
 	return n.leadership.outage.Await(ctx, func(now sdk.Outage) bool { return now != known })
 }

@@ -174,7 +174,7 @@ func (n *Node) Level() int { return int(n.store.Level()) }
 // programs wait for the answer too.
 const levelTimeout = 500 * time.Millisecond
 
-// FeatureLevels implements sdk.Leveler.
+// FeatureLevels implements sdk.Host.
 func (n *Node) FeatureLevels(ctx context.Context) sdk.FeatureLevels {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.scale().Of(levelTimeout))
 	defer cancel()

@@ -27,9 +27,7 @@ import (
 // unlimitedClientMemory is the budget for the clients of a node that has no memory limit, in bytes.
 const unlimitedClientMemory = 2 << 30
 
-var _ sdk.Gate = (*Node)(nil)
-
-// Admit implements sdk.Gate.
+// Admit implements sdk.Host.
 func (n *Node) Admit(frontend, address string, disconnect func(why error)) sdk.Client {
 	return n.gate.Admit(frontend, address, disconnect)
 }

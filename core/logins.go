@@ -22,12 +22,10 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-var _ sdk.Authenticator = (*Node)(nil)
-
 // ProviderUser is the user that the token of an OpenID Connect provider proves; see Config.VerifyToken.
 type ProviderUser = login.ProviderUser
 
-// LogIn implements sdk.Authenticator. A member without recent data calls no login wrong, because the password or the token
+// LogIn implements sdk.Host. A member without recent data calls no login wrong, because the password or the token
 // may be newer than its state.
 func (n *Node) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
 	switch {
@@ -58,7 +56,7 @@ func (n *Node) Identities(who []sdk.Identity) []sdk.Identity {
 	return tree.WithoutListedMarks(n.logins.complete(who))
 }
 
-// AwaitRights implements sdk.Authenticator.
+// AwaitRights implements sdk.Host.
 func (n *Node) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (rights sdk.Rights, err error) {
 	if err := n.mayAnswer(ctx, needAccounts); err != nil {
 		return rights, err

@@ -15,9 +15,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-var _ sdk.Maintainer = (*Node)(nil)
-
-// Measure implements sdk.Maintainer.
+// Measure implements sdk.Host.
 func (n *Node) Measure(context.Context) (sdk.Measures, error) {
 	log := n.log.Status()
 	syncs, snapshots := n.log.Durations()
@@ -63,7 +61,7 @@ func (n *Node) roomLeft(log *replica.Status) int64 {
 	return room
 }
 
-// LeaseTTLs implements sdk.Maintainer.
+// LeaseTTLs implements sdk.Host.
 func (n *Node) LeaseTTLs(ctx context.Context) (map[int64]int64, error) {
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return nil, err
@@ -84,7 +82,7 @@ func (n *Node) LeaseTTLs(ctx context.Context) (map[int64]int64, error) {
 	return ttls, nil
 }
 
-// KeyUsers implements sdk.Maintainer.
+// KeyUsers implements sdk.Host.
 func (n *Node) KeyUsers(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity) (list [][]byte, _ error) {
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return nil, err
@@ -100,7 +98,7 @@ func (n *Node) KeyUsers(ctx context.Context, root sdk.KeyRoot, who []sdk.Identit
 	return list, nil
 }
 
-// MoveLeader implements sdk.Maintainer.
+// MoveLeader implements sdk.Host.
 func (n *Node) MoveLeader(ctx context.Context, by sdk.Operator, member string) error {
 	if err := n.mayAnswer(ctx, needRecentData); err != nil {
 		return err

@@ -140,9 +140,7 @@ func (a *announcer) addressDiffers(s *fsm.State) bool {
 	return announced != a.address
 }
 
-var _ sdk.Syncer = (*Node)(nil)
-
-// Sync implements sdk.Syncer with raft's read index. Without a leader it waits until ctx ends or an outage begins.
+// Sync implements sdk.Host with raft's read index. Without a leader it waits until ctx ends or an outage begins.
 func (n *Node) Sync(ctx context.Context) error {
 	err := n.log.Sync(ctx)
 	if err != nil && err != ctx.Err() {

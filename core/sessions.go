@@ -223,7 +223,6 @@ func (o *opener) serve(login *sdk.Login, info sdk.SessionInfo, epoch uint32) *se
 	gated := o.gate.Open(login, info)
 	who, valid := gated.Identify(login.Identities)
 	gated.Welcome(login.Identities, who)
-	info.Guarded = !login.Require.Admits(nil)
 	s := o.connections.add(gated, func(watcher uint64) *session.Served {
 		return session.NewServed(gatedCore{o.sessions, gated}, info, epoch, watcher, o.cfg.MaxUnanswered, who)
 	})
@@ -479,17 +478,12 @@ func strangeID() int64 {
 	return int64(binary.BigEndian.Uint64(b[:]) | 1<<63)
 }
 
-var (
-	_ sdk.Ender         = (*Node)(nil)
-	_ sdk.OperatorEnder = (*Node)(nil)
-)
-
-// EndSession implements sdk.Ender. The audit log names the super identity as the operator.
+// EndSession implements sdk.Host. The audit log names the super identity as the operator.
 func (n *Node) EndSession(ctx context.Context, id int64) error {
 	return n.EndSessionAs(ctx, sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, id)
 }
 
-// EndSessionAs implements sdk.OperatorEnder.
+// EndSessionAs implements sdk.Host.
 func (n *Node) EndSessionAs(ctx context.Context, by sdk.Operator, id int64) error {
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return err

@@ -13,9 +13,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/usage"
 )
 
-var _ sdk.StreamKeeper = (*Node)(nil)
-
-// AwaitStreams implements sdk.StreamKeeper.
+// AwaitStreams implements sdk.Host.
 func (n *Node) AwaitStreams(ctx context.Context, known uint64) (all sdk.Streams, err error) {
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return all, err
@@ -38,7 +36,7 @@ func (n *Node) AwaitStreams(ctx context.Context, known uint64) (all sdk.Streams,
 	}
 }
 
-// StreamOf implements sdk.StreamKeeper.
+// StreamOf implements sdk.Host.
 func (n *Node) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (found sdk.LoginStream, err error) {
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return found, err

@@ -20,11 +20,6 @@ import (
 	"github.com/grove-coordination/grove/sdk/usage"
 )
 
-var (
-	_ sdk.Snapshotter    = (*Node)(nil)
-	_ sdk.IdentityReader = (*Node)(nil)
-)
-
 const (
 	maxSnapshots       = 8               // at a time
 	maxStreamSnapshots = 4               // for the streams of accounts and of tokens, besides those
@@ -33,7 +28,7 @@ const (
 	snapshotTime       = 2 * time.Minute // after which the server closes one for a client, or another that nobody reads
 )
 
-// Snapshot implements sdk.Snapshotter. As long as it is open the tree keeps aside what is written and what is deleted, so
+// Snapshot implements sdk.Host. As long as it is open the tree keeps aside what is written and what is deleted, so
 // there are few at a time, and none without a reader.
 func (n *Node) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
 	if err := n.mayAnswer(ctx, needData); err != nil {
@@ -42,7 +37,7 @@ func (n *Node) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) 
 	return n.subtrees.show(n.logins.newReader([]sdk.Identity{sdk.Super}), path, &n.subtrees.whole)
 }
 
-// SnapshotAs implements sdk.IdentityReader.
+// SnapshotAs implements sdk.Host.
 func (n *Node) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
 	if err := n.mayAnswer(ctx, needRecentData); err != nil {
 		return nil, err

@@ -11,12 +11,10 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-var _ sdk.Surveyor = (*Node)(nil)
-
 // surveyTime is how long a member may take to answer. Probes with a limit of one second wait for the answers.
 const surveyTime = 400 * time.Millisecond
 
-// MemberStates implements sdk.Surveyor.
+// MemberStates implements sdk.Host.
 func (n *Node) MemberStates(ctx context.Context) []sdk.MemberState {
 	if n.isRetired() {
 		return nil // the successor would appear as a member that needs repair

@@ -57,7 +57,7 @@ func TestABuiltinFrontendIsSupervisedLikeAProcess(t *testing.T) {
 			return lives[len(lives)-1]
 		}}
 		s := New(quiet, nil)
-		go func() { _ = s.Run(t.Context(), nil, []Spec{spec}) }()
+		go func() { _ = s.Run(t.Context(), sdk.UnimplementedHost{}, []Spec{spec}) }()
 		expect := func(err error, want string) {
 			t.Helper()
 			synctest.Wait()

@@ -45,7 +45,7 @@ func TestFeedsTakeALargeTransactionInTurn(t *testing.T) {
 
 // streamsHost has one stream, and a large delete in each feed.
 type streamsHost struct {
-	sdk.CompleteHost
+	sdk.UnimplementedHost
 	reader []sdk.Identity
 }
 

@@ -111,7 +111,7 @@ func TestGrantRefusesOtherWords(t *testing.T) {
 
 // recorder is a host and its session that keep what came through.
 type recorder struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	sdk.Session
 	logins int
 	from   int64

@@ -47,7 +47,7 @@ func (l *limited) prepareKeyRoots(ctx context.Context) error {
 
 // prepareKeyRoot changes neither the data nor the ACL of an existing node. Several members may call it at the same time.
 func (l *limited) prepareKeyRoot(ctx context.Context, root string) error {
-	host := sdk.Complete(l.Host)
+	host := l.Host
 	if err := host.Sync(ctx); err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (l *limited) prepareKeyRoot(ctx context.Context, root string) error {
 	return skipRevisions(ctx, host, super, root)
 }
 
-func createKeyRoot(ctx context.Context, host sdk.CompleteHost, super sdk.Doer, root string) error {
+func createKeyRoot(ctx context.Context, host sdk.Host, super sdk.Doer, root string) error {
 	for above := path.Dir(root); above != "/"; above = path.Dir(above) {
 		if _, err := host.KeyStatus(ctx, sdk.KeyRoot(above)); err == nil {
 			return fmt.Errorf("the path is below another key root, %s", above)

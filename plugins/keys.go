@@ -10,7 +10,7 @@ import (
 
 // keysOf returns the host, if the plugin may follow the whole subtree. These reads name no client. So where
 // a login is required, they are only for a plugin that is trusted with the users of the keys.
-func (l *limited) keysOf(ctx context.Context, root sdk.KeyRoot) (none sdk.CompleteHost, _ error) {
+func (l *limited) keysOf(ctx context.Context, root sdk.KeyRoot) (none sdk.Host, _ error) {
 	switch {
 	case allowBelow(l.grant.feed, string(root)) != sdk.OK:
 		return none, fmt.Errorf("the keys of %s: %w", root, notGranted(below("feed", string(root))))
@@ -19,10 +19,10 @@ func (l *limited) keysOf(ctx context.Context, root sdk.KeyRoot) (none sdk.Comple
 			return none, fmt.Errorf("the keys of %s need the grant as:keys, or a call of GetKeys with a login: %w", root, err)
 		}
 	}
-	return sdk.Complete(l.Host), nil
+	return l.Host, nil
 }
 
-// ReadKeys implements sdk.KeyReader.
+// ReadKeys implements sdk.Host.
 func (l *limited) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
 	host, err := l.keysOf(ctx, root)
 	if err != nil {
@@ -31,7 +31,7 @@ func (l *limited) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64
 	return host.ReadKeys(ctx, root, revision, txn)
 }
 
-// GetKeys implements sdk.KeyGetter. The identities need what those of a session need. A call that waits counts like a feed.
+// GetKeys implements sdk.Host. The identities need what those of a session need. A call that waits counts like a feed.
 func (l *limited) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyRoot, request sdk.KeyRequest) (none sdk.KeyStepResult, _ error) {
 	if allowBelow(l.grant.read, string(root)) != sdk.OK {
 		return none, fmt.Errorf("the keys of %s: %w", root, notGranted(below("read", string(root))))
@@ -54,7 +54,7 @@ func (l *limited) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyR
 		}
 		defer slot.release()
 	}
-	result, err := sdk.Complete(l.Host).GetKeys(ctx, client, root, request)
+	result, err := l.Host.GetKeys(ctx, client, root, request)
 	if err == nil && len(c.who) != len(who) { // see openAs
 		_, err = l.logins.resolve(who)
 	}
@@ -64,7 +64,7 @@ func (l *limited) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyR
 	return result, nil
 }
 
-// KeyEvents implements sdk.KeyReader.
+// KeyEvents implements sdk.Host.
 func (l *limited) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
 	host, err := l.keysOf(ctx, root)
 	if err != nil {
@@ -73,7 +73,7 @@ func (l *limited) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeyS
 	return host.KeyEvents(ctx, root, span, from)
 }
 
-// KeyEventPage implements sdk.KeyEventPager.
+// KeyEventPage implements sdk.Host.
 func (l *limited) KeyEventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
 	host, err := l.keysOf(ctx, root)
 	if err != nil {
@@ -82,7 +82,7 @@ func (l *limited) KeyEventPage(ctx context.Context, root sdk.KeyRoot, span sdk.K
 	return host.KeyEventPage(ctx, root, span, from, offset)
 }
 
-// KeyStatus implements sdk.KeyReader.
+// KeyStatus implements sdk.Host.
 func (l *limited) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	host, err := l.keysOf(ctx, root)
 	if err != nil {
@@ -91,7 +91,7 @@ func (l *limited) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatu
 	return host.KeyStatus(ctx, root)
 }
 
-// CheckKeys implements sdk.KeyChecker.
+// CheckKeys implements sdk.Host.
 func (l *limited) CheckKeys(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity, reads []sdk.KeyRead) error {
 	host, err := l.keysOf(ctx, root)
 	if err != nil {
@@ -104,7 +104,7 @@ func (l *limited) CheckKeys(ctx context.Context, root sdk.KeyRoot, who []sdk.Ide
 	return host.CheckKeys(ctx, root, c.who, reads)
 }
 
-// Sync implements sdk.Syncer. It shows nothing, so it needs no grant.
+// Sync implements sdk.Host. It shows nothing, so it needs no grant.
 func (l *limited) Sync(ctx context.Context) error {
-	return sdk.Complete(l.Host).Sync(ctx)
+	return l.Host.Sync(ctx)
 }

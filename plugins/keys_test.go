@@ -9,7 +9,7 @@ import (
 )
 
 // noKeys is a host that has no counted subtree.
-type noKeys struct{ sdk.Host }
+type noKeys struct{ sdk.UnimplementedHost }
 
 func (noKeys) ReadKeys(context.Context, sdk.KeyRoot, int64, *sdk.KeyTxn) (*sdk.KeyResult, error) {
 	return nil, sdk.CodeNoNode
@@ -32,7 +32,7 @@ func TestReadingKeysNeedsTheFeedOfTheWholeSubtree(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		host := Limit(noKeys{}, grant).(sdk.KeyReader)
+		host := Limit(noKeys{}, grant)
 		_, read := host.ReadKeys(t.Context(), "/etcd", 0, new(sdk.KeyTxn))
 		_, events := host.KeyEvents(t.Context(), "/etcd", sdk.KeySpan{}, 1)
 		_, status := host.KeyStatus(t.Context(), "/etcd")
@@ -47,7 +47,7 @@ func TestReadingKeysNeedsTheFeedOfTheWholeSubtree(t *testing.T) {
 func (noKeys) Status(context.Context) (sdk.Status, error) { return sdk.Status{}, nil }
 
 // keysBehindLogin is a host that requires a login, and has no counted subtree.
-type keysBehindLogin struct{ sdk.Host }
+type keysBehindLogin struct{ sdk.UnimplementedHost }
 
 func (keysBehindLogin) Status(context.Context) (sdk.Status, error) {
 	return sdk.Status{LoginRequired: true}, nil

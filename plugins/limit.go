@@ -26,10 +26,11 @@ func newLimited(host sdk.Host, name string, grant Grant, pace feedPace) *limited
 	}
 }
 
-// limited is a host that does only what is granted. It neither embeds sdk.CompleteHost nor is an sdk.HostWrapper, so a
-// plugin gets a capability only through a method here that checks its grant.
+// limited is a host that does only what is granted. It must not embed Host: a plugin gets a method only through a method
+// here that checks its grant, and TestCapabilities asks for a decision on each.
 type limited struct {
-	sdk.Host
+	sdk.UnimplementedHost
+	Host   sdk.Host
 	logins *logins
 	name   string // of the plugin
 	grant  Grant
@@ -89,16 +90,7 @@ func (l *limited) open(ctx context.Context, login sdk.Login, mustLogIn bool) (sd
 		slot.release()
 		return nil, err
 	}
-	check := l.grant.op
-	if mustLogIn && !session.Info().Guarded { // a host for an earlier release would serve the stranger
-		check = func(op *sdk.Op) sdk.Code {
-			if op.Kind.NeedsLogin() && !login.Require.Admits(identitiesOf(session)) {
-				return sdk.CodeAuthRequired
-			}
-			return l.grant.op(op)
-		}
-	}
-	granted := l.limit(session, check, slot)
+	granted := l.limit(session, l.grant.op, slot)
 	if l.explains {
 		return &explainingSession{limitedSession: granted, grant: l.grant, refusals: map[uint64]*sdk.Refusal{}}, nil
 	}
@@ -122,14 +114,14 @@ func identitiesOf(session sdk.Session) []sdk.Identity {
 	return nil
 }
 
-// AwaitOutage implements sdk.OutageReporter. It needs no grant.
+// AwaitOutage implements sdk.Host. It needs no grant.
 func (l *limited) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
-	return sdk.AwaitOutage(ctx, l.Host, known)
+	return l.Host.AwaitOutage(ctx, known)
 }
 
-// Admit implements sdk.Gate. A plugin's clients appear under its name.
+// Admit implements sdk.Host. A plugin's clients appear under its name.
 func (l *limited) Admit(frontend, address string, disconnect func(why error)) sdk.Client {
-	return limitedClient{sdk.Admit(l.Host, cmp.Or(l.name, frontend), address, disconnect), l.name, l.grant, l.logins}
+	return limitedClient{l.Host.Admit(cmp.Or(l.name, frontend), address, disconnect), l.name, l.grant, l.logins}
 }
 
 // limitedClient is a client that reports refusals only for the identities that are granted.
@@ -157,7 +149,7 @@ func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 	return l.follow(want, ofPlugin, nil, func(want sdk.Following) (sdk.Feed, error) { return l.Host.Follow(ctx, want) })
 }
 
-// FollowAs implements sdk.IdentityReader. The identities need no grant, because they only hide changes. A credential
+// FollowAs implements sdk.Host. The identities need no grant, because they only hide changes. A credential
 // needs its login, and so does the client if the server requires one.
 func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
 	owner := ofClient
@@ -173,7 +165,7 @@ func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Fol
 		if err != nil {
 			return nil, err
 		}
-		feed, err := l.follow(want, owner, slot, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, who, want) })
+		feed, err := l.follow(want, owner, slot, func(want sdk.Following) (sdk.Feed, error) { return l.Host.FollowAs(ctx, who, want) })
 		if err != nil {
 			slot.release()
 		}
@@ -182,9 +174,6 @@ func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Fol
 }
 
 func (l *limited) follow(want sdk.Following, owner feedOwner, slot *slot, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
-	if len(l.grant.feed) == 0 && !l.explains { // the tests of released frontends compare these words
-		return nil, fmt.Errorf("feed is not granted to this plugin: %w", sdk.CodeNoAuth)
-	}
 	if len(l.grant.feed) == 0 {
 		return nil, notGranted("feed:/PATH/**")
 	}
@@ -201,15 +190,15 @@ func (l *limited) follow(want sdk.Following, owner feedOwner, slot *slot, open f
 	return &boundedFeed{Feed: granted, memory: l.feedMemory, owner: owner}, nil
 }
 
-// Snapshot implements sdk.Snapshotter: of what may be followed, all of it.
+// Snapshot implements sdk.Host: of what may be followed, all of it.
 func (l *limited) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
 	if err := l.checkSnapshot(path); err != nil {
 		return nil, err
 	}
-	return l.traffic.countSnapshot(sdk.Complete(l.Host).Snapshot(ctx, path))
+	return l.traffic.countSnapshot(l.Host.Snapshot(ctx, path))
 }
 
-// SnapshotAs implements sdk.IdentityReader.
+// SnapshotAs implements sdk.Host.
 func (l *limited) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
 	if err := l.checkSnapshot(path); err != nil {
 		return nil, err
@@ -219,7 +208,7 @@ func (l *limited) SnapshotAs(ctx context.Context, who []sdk.Identity, path strin
 		if err != nil {
 			return nil, err
 		}
-		return l.traffic.countSnapshot(sdk.Complete(l.Host).SnapshotAs(ctx, who, path))
+		return l.traffic.countSnapshot(l.Host.SnapshotAs(ctx, who, path))
 	})
 }
 
@@ -341,11 +330,7 @@ func (s *limitedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) 
 	s.traffic.operations.Add(1)
 	if code := s.check(op); code != sdk.OK {
 		if auditor, ok := s.Session.(sdk.Auditor); ok {
-			reason := "this is not granted to the plugin"
-			if code == sdk.CodeAuthRequired {
-				reason = "the client has not logged in"
-			}
-			auditor.AuditRefusal(op, sdk.Rejection{Op: -1, Code: code, Reason: reason})
+			auditor.AuditRefusal(op, sdk.Rejection{Op: -1, Code: code, Reason: "this is not granted to the plugin"})
 		}
 		op = &sdk.Op{Kind: sdk.OpError, Version: int32(code)}
 	}
@@ -356,7 +341,7 @@ func (s *limitedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) 
 	return s.Session.Submit(ctx, cookie, op)
 }
 
-// LogIn implements sdk.Authenticator.
+// LogIn implements sdk.Host.
 func (l *limited) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
 	if !l.grant.servesKeys(c.Keys) {
 		c.Keys = ""
@@ -367,7 +352,7 @@ func (l *limited) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity,
 	return l.logins.LogIn(ctx, c)
 }
 
-// AwaitRights implements sdk.Authenticator. A client that must log in first has no rights.
+// AwaitRights implements sdk.Host. A client that must log in first has no rights.
 func (l *limited) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
 	c, err := l.logins.resolve(who)
 	if err == nil {
@@ -376,5 +361,5 @@ func (l *limited) AwaitRights(ctx context.Context, who []sdk.Identity, known uin
 	if err != nil {
 		return sdk.Rights{}, err
 	}
-	return sdk.Complete(l.Host).AwaitRights(ctx, who, known)
+	return l.Host.AwaitRights(ctx, who, known)
 }

@@ -12,7 +12,7 @@ import (
 
 // history is a host with a feed and snapshots, whatever is asked for.
 type history struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	list  []sdk.Transaction
 	asked []string // paths that snapshots were taken of
 }
@@ -78,7 +78,7 @@ func TestFeedShowsOnlyWhatIsGranted(t *testing.T) {
 
 func TestSnapshotShowsOnlyWhatIsGranted(t *testing.T) {
 	core := &history{}
-	host := Limit(core, grant(t, "feed:/app/**", "feed:/one", "read")).(sdk.Snapshotter)
+	host := Limit(core, grant(t, "feed:/app/**", "feed:/one", "read"))
 	for path, granted := range map[string]bool{
 		"/app": true, "/app/a": true, "/": false, "/one": false, "/secret": false, "/apple": false,
 	} {
@@ -90,7 +90,7 @@ func TestSnapshotShowsOnlyWhatIsGranted(t *testing.T) {
 	if len(core.asked) != 2 {
 		t.Errorf("core was asked for %v", core.asked)
 	}
-	none := Limit(&recorder{}, grant(t, "feed")).(sdk.Snapshotter)
+	none := Limit(&recorder{}, grant(t, "feed"))
 	if _, err := none.Snapshot(t.Context(), "/"); !errors.Is(err, sdk.CodeUnimplemented) {
 		t.Errorf("a core without snapshots: %v", err)
 	}

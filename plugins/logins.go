@@ -30,7 +30,7 @@ type claim struct {
 	proved []sdk.Identity // by the logins of all its credentials
 }
 
-// LogIn works like sdk.Authenticator.LogIn.
+// LogIn works like sdk.Host.LogIn.
 func (l *logins) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
 	if l.plugin != "" {
 		c.Frontend, c.AnyKeyUser = l.plugin, false

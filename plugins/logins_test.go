@@ -266,7 +266,7 @@ func TestRevocationJustBeforeAWaitEndsIt(t *testing.T) {
 }
 
 func TestServerForgetsTheLoginsThatWereUsedLeast(t *testing.T) {
-	l := &logins{host: struct{ sdk.Host }{}}
+	l := &logins{host: sdk.UnimplementedHost{}}
 	login := func(i int) []sdk.Identity { return []sdk.Identity{{Scheme: sdk.SchemeCredential, ID: fmt.Sprint(i)}} }
 	for i := range 3 * maxLogins {
 		l.remember(login(i))

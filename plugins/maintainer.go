@@ -6,17 +6,17 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Measure implements sdk.Maintainer. Like the status, it needs no grant.
+// Measure implements sdk.Host. Like the status, it needs no grant.
 func (l *limited) Measure(ctx context.Context) (sdk.Measures, error) {
-	return sdk.Complete(l.Host).Measure(ctx)
+	return l.Host.Measure(ctx)
 }
 
-// LeaseTTLs implements sdk.Maintainer.
+// LeaseTTLs implements sdk.Host.
 func (l *limited) LeaseTTLs(ctx context.Context) (map[int64]int64, error) {
 	if !l.grant.mayLease() {
 		return nil, notGranted("leases")
 	}
-	return sdk.Complete(l.Host).LeaseTTLs(ctx)
+	return l.Host.LeaseTTLs(ctx)
 }
 
 // operator returns the identities of a client, if the plugin could open a session for it.
@@ -31,7 +31,7 @@ func (l *limited) operator(ctx context.Context, who []sdk.Identity) ([]sdk.Ident
 	return l.strangers.admit(ctx, l.grant, claimed)
 }
 
-// KeyUsers implements sdk.Maintainer.
+// KeyUsers implements sdk.Host.
 func (l *limited) KeyUsers(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity) ([][]byte, error) {
 	if !l.grant.has("backup") || !l.grant.servesKeys(root) {
 		return nil, notGranted("backup with as:keys")
@@ -40,10 +40,10 @@ func (l *limited) KeyUsers(ctx context.Context, root sdk.KeyRoot, who []sdk.Iden
 	if err != nil {
 		return nil, err
 	}
-	return sdk.Complete(l.Host).KeyUsers(ctx, root, who)
+	return l.Host.KeyUsers(ctx, root, who)
 }
 
-// MoveLeader implements sdk.Maintainer.
+// MoveLeader implements sdk.Host.
 func (l *limited) MoveLeader(ctx context.Context, by sdk.Operator, member string) error {
 	if err := l.grant.need("leader"); err != nil {
 		return err
@@ -55,5 +55,5 @@ func (l *limited) MoveLeader(ctx context.Context, by sdk.Operator, member string
 	if l.name != "" {
 		who = append([]sdk.Identity{{Scheme: sdk.SchemeFrontend, ID: l.name}}, who...)
 	}
-	return sdk.Complete(l.Host).MoveLeader(ctx, sdk.Operator{Identities: who}, member)
+	return l.Host.MoveLeader(ctx, sdk.Operator{Identities: who}, member)
 }

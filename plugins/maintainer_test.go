@@ -9,7 +9,7 @@ import (
 )
 
 // willing is a host that does all maintenance.
-type willing struct{ sdk.Host }
+type willing struct{ sdk.UnimplementedHost }
 
 func (willing) Measure(context.Context) (sdk.Measures, error)          { return sdk.Measures{}, nil }
 func (willing) LeaseTTLs(context.Context) (map[int64]int64, error)     { return nil, nil }
@@ -21,7 +21,7 @@ func (willing) KeyUsers(context.Context, sdk.KeyRoot, []sdk.Identity) ([][]byte,
 
 func TestMaintenanceNeedsItsGrants(t *testing.T) {
 	for _, word := range []string{"read", "leases", "leader", "backup"} {
-		host := Limit(willing{}, grant(t, word)).(sdk.Maintainer)
+		host := Limit(willing{}, grant(t, word))
 		_, leases := host.LeaseTTLs(t.Context())
 		_, users := host.KeyUsers(t.Context(), "/etcd", nil)
 		reshape := func(change sdk.Reshape) error {

@@ -25,7 +25,7 @@ var door = sdk.Identity{Scheme: sdk.SchemeFrontend, ID: "door"}
 type newCluster struct {
 	team
 	ctx     context.Context
-	host    sdk.CompleteHost
+	host    sdk.Host
 	secured bool
 	users   int
 	audited atomic.Pointer[core.Audited] // the last put
@@ -72,7 +72,7 @@ func (c *newCluster) must(errs ...error) {
 func (c *newCluster) install(words ...string) {
 	host, err := Spec{Name: door.ID, Grant: grant(c.t, words...)}.Host(c.ctx, c.node)
 	c.must(err)
-	c.host = sdk.Complete(host)
+	c.host = host
 }
 
 // user adds an account with a role, and logs it in at the frontend.
@@ -248,7 +248,7 @@ type rootReader chan error
 func (rootReader) Name() string { return "reader" }
 
 func (r rootReader) Serve(ctx context.Context, host sdk.Host) error {
-	r <- errorOf(sdk.Complete(host).KeyStatus(ctx, "/kv"))
+	r <- errorOf(host.KeyStatus(ctx, "/kv"))
 	<-ctx.Done()
 	return nil
 }

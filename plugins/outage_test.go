@@ -13,7 +13,7 @@ import (
 
 // frail is a host with outages, and a frontend that ends with each of them.
 type frail struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	signal sdk.OutageSignal
 	starts atomic.Int32
 }
@@ -26,7 +26,7 @@ func (*frail) Name() string { return "frail" }
 
 func (f *frail) Serve(ctx context.Context, host sdk.Host) error {
 	f.starts.Add(1)
-	outage, _ := sdk.AwaitOutage(ctx, host, sdk.NoOutage)
+	outage, _ := host.AwaitOutage(ctx, sdk.NoOutage)
 	return outage
 }
 

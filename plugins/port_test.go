@@ -45,7 +45,7 @@ func TestPortOfAFailingPluginCloses(t *testing.T) {
 			p := &supervised{spec: Spec{Name: "a", Listen: "127.0.0.1:0"}, log: quiet}
 			p.frontend = neverReady{&p.port, c.lasts}
 			defer p.port.close()
-			p.start(t.Context(), nil)
+			p.start(t.Context(), sdk.UnimplementedHost{})
 			<-time.After(c.after)
 			p.halt()
 			if open := p.port.socket != nil; open != c.open || !strings.Contains(p.state().LastError, c.why) {
@@ -83,7 +83,7 @@ func (elsewhere) Serve(ctx context.Context, _ sdk.Host) error {
 func TestPluginThatIgnoresItsPortFailsItsTrial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &supervised{spec: Spec{Name: "a", Listen: "127.0.0.1:0"}, frontend: elsewhere{}, log: quiet}
-		p.start(t.Context(), nil)
+		p.start(t.Context(), sdk.UnimplementedHost{})
 		defer p.halt()
 		if err := p.await(t.Context()); err == nil || !strings.Contains(err.Error(), "or remove listen") {
 			t.Errorf("got %v, want the advice about listen", err)

@@ -63,7 +63,7 @@ func (f *idle) Serve(ctx context.Context, host sdk.Host) error {
 }
 
 // noCore is a host that nothing may reach.
-type noCore struct{ sdk.Host }
+type noCore struct{ sdk.UnimplementedHost }
 
 // Kill -9 of a plugin: the supervisor says so, and it comes back.
 func TestKilledPluginComesBack(t *testing.T) {

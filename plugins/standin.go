@@ -22,7 +22,7 @@ type revoker interface {
 }
 
 func (l *logins) revocations(who []sdk.Identity) (theirs, all uint64) {
-	if host, ok := sdk.Capability[revoker](l.host); ok {
+	if host, ok := l.host.(revoker); ok {
 		return host.Revocations(who)
 	}
 	return 0, 0

@@ -97,36 +97,26 @@ func TestPluginActsForItselfAtServerThatRequiresLogin(t *testing.T) {
 }
 
 // wrappingHost hides all optional methods of its sessions, as the host of a real server does.
-type wrappingHost struct {
-	*core.Node
-	ignoresRequire bool
-}
+type wrappingHost struct{ *core.Node }
 
 func (h wrappingHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
-	if h.ignoresRequire {
-		login.Require = sdk.Requirement{}
-	}
 	session, err := h.Node.Open(ctx, login)
 	return struct{ sdk.Session }{session}, err
 }
 
-// A host that ignores sdk.Login.Require serves no stranger. A login within its session counts if the session tells of it.
+// The server refuses a stranger, and a login within the session counts.
 func TestLoginCountsBehindAWrapper(t *testing.T) {
 	withServer(t, true, func(t *testing.T, r *team) {
-		for host, want := range map[sdk.Host]sdk.Code{
-			wrappingHost{r.node, false}: sdk.OK, wrappingHost{r.node, true}: sdk.CodeAuthRequired, earlierHost{r.node}: sdk.OK,
-		} {
-			session, err := Limit(host, grant(t, "read")).Open(t.Context(), sdk.Login{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			caller := sdk.NewCaller(session)
-			login := sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: []byte("alice:secret")}
-			replies, err := caller.CallAll(t.Context(), readRoot, login, readRoot)
-			if err != nil || replies[0].Code != sdk.CodeAuthRequired || replies[2].Code != want {
-				t.Errorf("%T %[1]v: %+v, %v", host, replies, err)
-			}
-			_ = caller.Close(t.Context())
+		session, err := Limit(wrappingHost{r.node}, grant(t, "read")).Open(t.Context(), sdk.Login{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		caller := sdk.NewCaller(session)
+		defer caller.Close(t.Context())
+		login := sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: []byte("alice:secret")}
+		replies, err := caller.CallAll(t.Context(), readRoot, login, readRoot)
+		if err != nil || replies[0].Code != sdk.CodeAuthRequired || replies[2].Code != sdk.OK {
+			t.Errorf("%+v, %v", replies, err)
 		}
 	})
 }
@@ -164,14 +154,6 @@ func TestLoginThatTheEmbeddingProgramChecksCountsUntilItIsRevoked(t *testing.T) 
 		expect("after another login", r.logIn(host, "fred", "any"), nil)
 		expect("the first login, after another", first, sdk.ErrRevoked)
 	})
-}
-
-// earlierHost ignores sdk.Login.Require, and its sessions tell their identities.
-type earlierHost struct{ *core.Node }
-
-func (h earlierHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
-	login.Require = sdk.Requirement{}
-	return h.Node.Open(ctx, login)
 }
 
 // Anybody may have added a user of keys, so neither a plugin's name nor its wish lets one in.

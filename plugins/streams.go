@@ -7,12 +7,12 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// AwaitStreams implements sdk.StreamKeeper. The plugin may then claim the readers, like the identities of a login.
+// AwaitStreams implements sdk.Host. The plugin may then claim the readers, like the identities of a login.
 func (l *limited) AwaitStreams(ctx context.Context, known uint64) (sdk.Streams, error) {
 	if err := l.grant.need("streams"); err != nil {
 		return sdk.Streams{}, err
 	}
-	all, err := sdk.Complete(l.Host).AwaitStreams(ctx, known)
+	all, err := l.Host.AwaitStreams(ctx, known)
 	for _, s := range all.List {
 		l.logins.remember(s.Reader)
 	}
@@ -28,7 +28,7 @@ func (l *limited) isStream(who []sdk.Identity) bool {
 	return all != nil && slices.ContainsFunc(*all, func(s sdk.Stream) bool { return slices.Equal(s.Reader, who) })
 }
 
-// StreamOf implements sdk.StreamKeeper.
+// StreamOf implements sdk.Host.
 func (l *limited) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (sdk.LoginStream, error) {
 	if err := l.grant.need("streams"); err != nil {
 		return sdk.LoginStream{}, err
@@ -37,5 +37,5 @@ func (l *limited) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (s
 	if err != nil {
 		return sdk.LoginStream{}, err
 	}
-	return sdk.Complete(l.Host).StreamOf(ctx, who, add)
+	return l.Host.StreamOf(ctx, who, add)
 }

@@ -82,13 +82,12 @@ func (p *supervised) keep(ctx context.Context, host *limited) {
 func awaitRestart(ctx context.Context, host sdk.Host, wait time.Duration) {
 	waiting, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	reporter := sdk.Complete(host)
-	outage, err := reporter.AwaitOutage(waiting, sdk.NoOutage)
+	outage, err := host.AwaitOutage(waiting, sdk.NoOutage)
 	for err == nil && outage != sdk.OutageStarting {
 		if outage == sdk.NoOutage {
 			return
 		}
-		outage, err = reporter.AwaitOutage(ctx, outage)
+		outage, err = host.AwaitOutage(ctx, outage)
 	}
 	<-waiting.Done()
 }

@@ -61,7 +61,7 @@ func watch(t *testing.T, plugin *script, look func(s *Supervisor, stop func())) 
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			s.run(ctx, nil, []*supervised{{spec: Spec{Name: "script"}, frontend: plugin, log: quiet}})
+			s.run(ctx, sdk.UnimplementedHost{}, []*supervised{{spec: Spec{Name: "script"}, frontend: plugin, log: quiet}})
 		}()
 		look(s, func() { cancel(); <-done })
 		cancel()
@@ -218,7 +218,7 @@ func TestBadSpecsStartNothing(t *testing.T) {
 		`must have 64 hexadecimal digits`: {Name: "lines", Command: "x", SHA256: strings.Repeat("x", 64)},
 	} {
 		s := New(quiet, nil)
-		err := s.Run(t.Context(), nil, []Spec{good, bad})
+		err := s.Run(t.Context(), sdk.UnimplementedHost{}, []Spec{good, bad})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %s", bad, err, want)
 		}

@@ -242,7 +242,7 @@ func TestCloseReleasesASessionThatDoesNotAnswer(t *testing.T) {
 
 // echoHost opens echo sessions, and remembers them.
 type echoHost struct {
-	Host
+	UnimplementedHost
 	sessions []*echoSession
 	down     bool
 }

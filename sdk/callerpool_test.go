@@ -10,7 +10,7 @@ import (
 )
 
 // muteHost opens sessions that take every operation, and answer none.
-type muteHost struct{ sdk.Host }
+type muteHost struct{ sdk.UnimplementedHost }
 
 type muteSession struct{ sdk.Session }
 

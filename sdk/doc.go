@@ -28,5 +28,5 @@
 // opens a [Session] for each of its clients. It submits operations with Submit, and receives replies and events from Next in
 // the order in which the client must see them. A frontend that runs as a plugin process uses the same two interfaces.
 // A [Caller] wraps a Session for code that wants to submit an operation and wait for its reply, and [Nodes] adds Get, Put,
-// Create and Delete to it. [Complete] gives a frontend the optional capabilities of its host, such as snapshots and logins.
+// Create and Delete to it.
 package sdk

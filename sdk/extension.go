@@ -1,7 +1,7 @@
 package sdk
 
 // The operations that only Grove has. Those that write or check need feature level 3, and get CodeUnimplemented below it.
-// ZooKeeper and release 0.2.0 answer all of them so, and close the connection. Their numbers are far from those of
+// ZooKeeper answers all of them so, and closes the connection. Their numbers are far from those of
 // ZooKeeper, which may need the next ones.
 const (
 	// OpGetNode reads the Data, ACL, Stat and Attributes of the node at Path at once.

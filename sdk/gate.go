@@ -2,15 +2,6 @@ package sdk
 
 import "context"
 
-// Gate is a Host that limits what each client can take, so that no client harms another. Every operation of a session
-// passes the gate without the frontend's help. A frontend only has to report the memory that it holds for a client itself.
-type Gate interface {
-	// Admit returns the gate's record of one connection or request. The address is the client's, without a port, or "". The
-	// gate calls disconnect at most once, when it gives the client up; the error wraps ErrOverwhelmed. That function may be
-	// nil, and must not wait.
-	Admit(frontend, address string, disconnect func(why error)) Client
-}
-
 // Client is one client at the gate. Many goroutines may use it at once.
 type Client interface {
 	// Hold returns a new, empty hold.
@@ -73,12 +64,7 @@ func (op *Op) Size() int {
 	return size
 }
 
-// Admit calls [Gate.Admit] of a host. For a host without a gate it returns a client that has no limits.
-func Admit(host Host, frontend, address string, disconnect func(why error)) Client {
-	return Complete(host).Admit(frontend, address, disconnect)
-}
-
-// unlimited is the client of a host without a gate, and its hold.
+// unlimited is the client of an UnimplementedHost, and its hold.
 type unlimited struct{}
 
 func (unlimited) Hold() Hold                                { return unlimited{} }

@@ -9,7 +9,8 @@ import (
 
 // Host is what the core offers to frontends. All of it may be called at any time by many goroutines.
 //
-// Optional interfaces such as [Snapshotter] describe further capabilities. Call them through [Complete].
+// A release may add methods, so every implementation outside Grove embeds another Host or [UnimplementedHost]. A host that
+// hides data or limits rights must embed UnimplementedHost, or the next method would get round it.
 //
 // A member that is starting answers no login and no read. These calls wait for the first election, and fail with
 // ErrNotServing after [OutageDelay]. At the only voter, and for a feed from Follow, they wait until the member has caught
@@ -25,7 +26,149 @@ type Host interface {
 
 	// Status tells how this node is.
 	Status(ctx context.Context) (Status, error)
+
+	// Snapshot shows the node at path and everything below it. It must be closed.
+	Snapshot(ctx context.Context, path string) (Snapshot, error)
+
+	// FollowAs works like Follow, for a client. Pass the identities from LogIn or from the reply to [OpAuth], and an empty
+	// list for a client without a login.
+	//
+	// It gives a change if the identities could read the node then and, unless the
+	// change is a delete, still can, and no change of its ACL has shut them out in between. They get the change of an ACL if
+	// they could read the node before or after it: read that node again, because it may have appeared or vanished for them.
+	// Set Following.RightsAfter to learn when roles or spaces hide or reveal nodes, and Following.WholeBelow to get no
+	// transaction from which a later ACL has removed a change.
+	//
+	// A server does not know the ACL of every private change from before its last snapshot load. Such a change gives a
+	// *CompactedError, so that nothing is missed silently.
+	FollowAs(ctx context.Context, who []Identity, want Following) (Feed, error)
+
+	// SnapshotAs works like Snapshot, and leaves out each node that the identities may not read, also the one
+	// at path. Nodes below such a node are shown if their own ACLs allow that.
+	//
+	// A client's snapshot has a limited time. A frontend that reads for itself adds an identity of [SchemeFrontend], which
+	// reveals no node: its snapshot then lasts while it reads.
+	SnapshotAs(ctx context.Context, who []Identity, path string) (Snapshot, error)
+
+	// Sync returns when this member has applied every write that any member had acknowledged before the call. It rests on no
+	// clock. Calls at the same time share their work. The error is ErrNotServing, or that of ctx.
+	Sync(ctx context.Context) error
+
+	// AwaitOutage returns the state of the member as soon as it is not the known one. Frontends use it through an
+	// [OutageSignal].
+	AwaitOutage(ctx context.Context, known Outage) (Outage, error)
+
+	// Clients and their logins.
+
+	// Admit registers a client at the gate, which limits what each client can take. Every operation of a session passes the
+	// gate without the frontend's help. A frontend only has to report the memory that it holds for a client itself.
+	//
+	// The result is the gate's record of one connection or request. The address is the client's, without a port, or "". The
+	// gate calls disconnect at most once, when it gives the client up; the error wraps ErrOverwhelmed. That function may be
+	// nil, and must not wait.
+	Admit(frontend, address string, disconnect func(why error)) Client
+
+	// LogIn returns the identities that credentials prove. Pass them to Open, FollowAs and SnapshotAs, which end with
+	// ErrRevoked when the credentials do. The server logs, counts and delays a failure. The errors are ErrWrongLogin,
+	// ErrTooManyLogins, ErrNoAccount, ErrNotServing and that of ctx. A repeated login takes about a microsecond.
+	LogIn(ctx context.Context, c Credentials) ([]Identity, error)
+
+	// AwaitRights returns what roles allow these identities, as soon as its Version is another than known; pass 0 at first.
+	// The error wraps ErrRevoked when their login has ended. Only a frontend that answers from its own copy of the data, or
+	// that keeps connections without a session, needs it.
+	AwaitRights(ctx context.Context, who []Identity, known uint64) (Rights, error)
+
+	// Keys.
+
+	// ReadKeys evaluates a transaction at a revision, or with 0 at the newest. It changes nothing: the result of a transaction
+	// with writes is the one that [OpKeys] would give, if its leases exist and nothing refuses it.
+	//
+	// ReadKeys, KeyEvents and KeyStatus read the counted subtrees at this member, also without a leader. Like a feed, they
+	// ignore roles and ACLs: to answer a client, use GetKeys. After Sync their answers are linearizable. Their errors are
+	// CodeNoNode if root is not the root of a counted subtree, CodeFuture, and a *KeysCompactedError.
+	ReadKeys(ctx context.Context, root KeyRoot, revision int64, txn *KeyTxn) (*KeyResult, error)
+
+	// KeyEvents returns the next events of a span, from a revision on. It does not wait for new revisions.
+	KeyEvents(ctx context.Context, root KeyRoot, span KeySpan, from int64) (KeyEvents, error)
+
+	// KeyStatus returns what the member has of a subtree.
+	KeyStatus(ctx context.Context, root KeyRoot) (KeyStatus, error)
+
+	// KeyEventPage works like KeyEvents. It begins at an offset within the first revision: 0, or that of the page before.
+	// In the process of a plugin it returns whole revisions.
+	KeyEventPage(ctx context.Context, root KeyRoot, span KeySpan, from, offset int64) (KeyEventPage, error)
+
+	// GetKeys returns the keys of a span that the client's roles and the ACLs let it read. Pass the identities from [LogIn].
+	// The result has Keys and More, or Count with Query.CountOnly. Its Revision is the newest revision of the subtree.
+	//
+	// The error wraps CodeNoAuth if the client may not read a single key, if its roles allow no key of a range, or if the ACL
+	// of the node above a range denies reading. Other errors are CodeTooLarge, ErrRevoked, ErrNotServing (also if an
+	// [Outage] ends the wait), and the errors of ReadKeys. A plugin needs only the grant to read the whole subtree.
+	GetKeys(ctx context.Context, who []Identity, root KeyRoot, request KeyRequest) (KeyStepResult, error)
+
+	// CheckKeys says whether a client may see what ReadKeys has read. It covers what [Rights] cannot tell.
+	//
+	// It returns CodeNoAuth if an ACL keeps the client from reading a key, or from listing the keys of a span. For a
+	// key that does not exist, the nearest node above decides. ACLs do not restrict etcd's users and listed certificates. It
+	// returns a *KeysCompactedError for revisions from before the removal of a key's space. A superuser passes all checks.
+	//
+	// It also returns CodeNoAuth unless the client's roles let it read the whole of each span.
+	CheckKeys(ctx context.Context, root KeyRoot, who []Identity, reads []KeyRead) error
+
+	// The streams of accounts.
+
+	// AwaitStreams returns all streams, as soon as their Version is another than known; pass 0 at first. A frontend stores the
+	// changes that a stream may read, also while no client of the account is connected. A plugin needs the grant streams.
+	AwaitStreams(ctx context.Context, known uint64) (Streams, error)
+
+	// StreamOf returns the stream of a login. With add, it first adds a stream that the login gets on demand.
+	StreamOf(ctx context.Context, who []Identity, add bool) (LoginStream, error)
+
+	// Requests of operators.
+
+	// Measure returns the measurements of this member. It needs no leader.
+	Measure(ctx context.Context) (Measures, error)
+
+	// LeaseTTLs returns the time to live of each lease in milliseconds, by id, as this member knows them. It needs no leader.
+	LeaseTTLs(ctx context.Context) (map[int64]int64, error)
+
+	// KeyUsers returns the users and roles of a root with the hashes of their passwords, as the requests of package access that
+	// make them, in JSON. Unless they are enabled and the identities may manage them, it returns only a space for a root
+	// that is closed. It needs no leader.
+	KeyUsers(ctx context.Context, root KeyRoot, who []Identity) ([][]byte, error)
+
+	// MoveLeader makes this member hand the leadership to another voter, and returns when that one leads. The frontend decides
+	// who may ask; the audit log names the operator. The error wraps ErrNotServing if this member does not lead, and
+	// CodeBadArguments if the other is no voter.
+	MoveLeader(ctx context.Context, by Operator, member string) error
+
+	// The remaining methods are only for the frontends that are built into the server. A plugin cannot call them.
+
+	// Sessions lists the sessions of the cluster, by id. The list is not of one moment; what was there all the while is in
+	// it.
+	Sessions(ctx context.Context) ([]SessionState, error)
+
+	// Clients asks all members for their clients, by the id of the session. It takes a second at most; the clients of a
+	// member that does not answer are missing.
+	Clients(ctx context.Context) map[int64]ClientState
+
+	// EndSessionAs ends a session as if its client had closed it: its ephemeral nodes are deleted, and the client learns that
+	// it has expired. The audit log names the operator. The error wraps CodeNoAuth unless the operator is a super user, and
+	// is ErrNoSession if there is no session with that id.
+	EndSessionAs(ctx context.Context, by Operator, id int64) error
+
+	// MemberStates asks all members at once, also without a quorum, and lists them by id. It takes less than a second.
+	MemberStates(ctx context.Context) []MemberState
+
+	// FeatureLevels asks the members. It takes as long as the slowest answer, some seconds at most.
+	FeatureLevels(ctx context.Context) FeatureLevels
 }
+
+// CompleteHost is the result of [Complete].
+type CompleteHost struct{ Host }
+
+// Complete adds nothing, because every host has all methods. Call them on the host itself.
+func Complete(host Host) CompleteHost { return CompleteHost{host} }
 
 // Following is what a follower wants of the change log. A transaction is given with those of its changes that fit both
 // filters, and left out when there are none. So that a follower with a filter knows how far it has come, it gets a
@@ -53,15 +196,15 @@ type Following struct {
 	// [OutageSignal].
 	Patient bool
 
-	// RightsAfter makes a feed of [IdentityReader.FollowAs] end with [ErrRightsChanged] when a change of accounts, roles or
+	// RightsAfter makes a feed of [Host.FollowAs] end with [ErrRightsChanged] when a change of accounts, roles or
 	// spaces after this zxid hides or reveals nodes within Paths. Pass the zxid of the reader's snapshot. For the time before
 	// the feed starts, the server also reports a change that it cannot rule out. With nil, the feed continues with the new
-	// rights. Servers up to 0.6.0 cannot do this, and a plugin gets CodeUnimplemented.
+	// rights.
 	RightsAfter *int64
 
 	// WholeBelow is the root of a subtree that the reader mirrors. A later ACL can hide a change in it that the reader could
-	// read at the time. A feed of [IdentityReader.FollowAs] then ends with a *CompactedError, instead of giving the rest of that
-	// transaction. It also ends if a space there was removed later. Servers up to 0.8.0 ignore this field.
+	// read at the time. A feed of [Host.FollowAs] then ends with a *CompactedError, instead of giving the rest of that
+	// transaction. It also ends if a space there was removed later.
 	WholeBelow string
 }
 
@@ -93,39 +236,10 @@ func (e *CompactedError) Error() string {
 // Is makes errors.Is(err, ErrCompacted) true.
 func (e *CompactedError) Is(target error) bool { return target == ErrCompacted }
 
-// Inspector is a Host that can list what it holds, for people who look for what costs or leaks. A list costs as much as
-// it is long.
-type Inspector interface {
-	// Sessions lists the sessions of the cluster, by id. The list is not of one moment; what was there all the while is in
-	// it.
-	Sessions(ctx context.Context) ([]SessionState, error)
-}
-
-// Ender is a Host that can end the sessions of others.
-type Ender interface {
-	// EndSession ends a session as if its client had closed it: its ephemeral nodes are deleted, and the client learns that
-	// it has expired. The error is ErrNoSession if there is none.
-	EndSession(ctx context.Context, id int64) error
-}
-
 // Operator says who makes a request that only operators may make.
 type Operator struct {
 	Session    int64      // of the client that asks; 0 if it has none
 	Identities []Identity // what the client has proved to be, its address included
-}
-
-// OperatorEnder is a Host that ends sessions in the name of an operator. A frontend should prefer it to [Ender], because the
-// host checks the permission and names the operator in its audit log.
-type OperatorEnder interface {
-	// EndSessionAs works like [Ender.EndSession]. The error wraps CodeNoAuth unless the operator is a super user.
-	EndSessionAs(ctx context.Context, by Operator, id int64) error
-}
-
-// Locator is a Host that knows to which members of its cluster the clients are connected.
-type Locator interface {
-	// Clients asks all members for their clients, by the id of the session. It takes a second at most; the clients of a
-	// member that does not answer are missing.
-	Clients(ctx context.Context) map[int64]ClientState
 }
 
 // ClientState is the client of a session.
@@ -152,13 +266,6 @@ type Watched struct {
 	Type WatchType
 }
 
-// Snapshotter is a Host that can show a part of the tree as it was at one zxid: where a follower begins that has nothing
-// yet, or whose place is no longer kept.
-type Snapshotter interface {
-	// Snapshot shows the node at path and everything below it. It must be closed.
-	Snapshot(ctx context.Context, path string) (Snapshot, error)
-}
-
 // Snapshot is a part of the tree as it was after the transaction Zxid. A feed from there misses nothing and repeats
 // nothing. It is used by one goroutine at a time.
 type Snapshot interface {
@@ -168,38 +275,6 @@ type Snapshot interface {
 	Next(ctx context.Context, dst []Change) (int, error)
 	// Close lets go of it.
 	Close() error
-}
-
-// IdentityReader is a Host whose feed and snapshots can show only what the ACLs let some identities read. A frontend uses
-// it to pass changes on to a client. For a client without a login, pass an empty list. The reply to [OpAuth] has the
-// identity that a user and a password prove.
-type IdentityReader interface {
-	// FollowAs works like [Host.Follow]. It gives a change if the identities could read the node then and, unless the
-	// change is a delete, still can, and no change of its ACL has shut them out in between. They get the change of an ACL if
-	// they could read the node before or after it: read that node again, because it may have appeared or vanished for them.
-	// Set Following.RightsAfter to learn when roles or spaces hide or reveal nodes, and Following.WholeBelow to get no
-	// transaction from which a later ACL has removed a change.
-	//
-	// A server does not know the ACL of every private change from before its last snapshot load. Such a change gives a
-	// *CompactedError, so that nothing is missed silently.
-	FollowAs(ctx context.Context, who []Identity, want Following) (Feed, error)
-
-	// SnapshotAs works like [Snapshotter.Snapshot], and leaves out each node that the identities may not read, also the one
-	// at path. Nodes below such a node are shown if their own ACLs allow that.
-	//
-	// A client's snapshot has a limited time. A frontend that reads for itself adds an identity of [SchemeFrontend], which
-	// reveals no node: its snapshot then lasts while it reads.
-	SnapshotAs(ctx context.Context, who []Identity, path string) (Snapshot, error)
-}
-
-// StreamKeeper is a Host that records which accounts have streams of their own. A frontend stores the changes that such a
-// stream may read, also while no client of the account is connected. A plugin needs the grant streams.
-type StreamKeeper interface {
-	// AwaitStreams returns all streams, as soon as their Version is another than known; pass 0 at first.
-	AwaitStreams(ctx context.Context, known uint64) (Streams, error)
-
-	// StreamOf returns the stream of a login. With add, it first adds a stream that the login gets on demand.
-	StreamOf(ctx context.Context, who []Identity, add bool) (LoginStream, error)
 }
 
 // Streams lists the streams of all accounts at one place in the log.
@@ -237,25 +312,6 @@ type LoginStream struct {
 	// Only a Stream.Reader gets these.
 	Paths []string // of its stream
 	Lacks []string // the spaces in which the account has roles, and its stream no path; none for the stream of tokens
-}
-
-// Maintainer is a Host that serves a frontend whose protocol has requests for operators.
-type Maintainer interface {
-	// Measure returns the measurements of this member. It needs no leader.
-	Measure(ctx context.Context) (Measures, error)
-
-	// LeaseTTLs returns the time to live of each lease in milliseconds, by id, as this member knows them. It needs no leader.
-	LeaseTTLs(ctx context.Context) (map[int64]int64, error)
-
-	// KeyUsers returns the users and roles of a root with the hashes of their passwords, as the requests of package access that
-	// make them, in JSON. Unless they are enabled and the identities may manage them, it returns only a space for a root
-	// that is closed. It needs no leader.
-	KeyUsers(ctx context.Context, root KeyRoot, who []Identity) ([][]byte, error)
-
-	// MoveLeader makes this member hand the leadership to another voter, and returns when that one leads. The frontend decides
-	// who may ask; the audit log names the operator. The error wraps ErrNotServing if this member does not lead, and
-	// CodeBadArguments if the other is no voter.
-	MoveLeader(ctx context.Context, by Operator, member string) error
 }
 
 // Measures is what a member has measured since it started, and the present state of its log.

@@ -15,12 +15,12 @@ package sdk
 //   - CodeBadArguments if the steps that run write a key twice.
 //
 // It fails with CodeNoAuth unless the session may read the whole span of each comparison, get and step with Previous, and
-// its roles allow the whole span of each delete. Both branches count. Servers up to 0.6.0 do not check the reads.
+// its roles allow the whole span of each delete. Both branches count.
 //
 // A plugin needs the grants to follow, read and write the whole subtree. ZooKeeper's protocol does not carry the operation.
 // A missing parent needs only the permission of its ACL.
 //
-// It leaves the result of a get with a Query.Revision empty. [KeyGetter.GetKeys] answers that.
+// It leaves the result of a get with a Query.Revision empty. [Host.GetKeys] answers that.
 const OpKeys OpKind = 1016
 
 // The limits of a transaction on keys.

@@ -58,22 +58,9 @@ type Credentials struct {
 	Link Identity
 }
 
-// Authenticator is a Host that has accounts.
-type Authenticator interface {
-	// LogIn returns the identities that credentials prove. Pass them to Open, FollowAs and SnapshotAs, which end with
-	// ErrRevoked when the credentials do. The server logs, counts and delays a failure. The errors are ErrWrongLogin,
-	// ErrTooManyLogins, ErrNoAccount, ErrNotServing and that of ctx. A repeated login takes about a microsecond.
-	LogIn(ctx context.Context, c Credentials) ([]Identity, error)
-
-	// AwaitRights returns what roles allow these identities, as soon as its Version is another than known; pass 0 at first.
-	// The error wraps ErrRevoked when their login has ended. Only a frontend that answers from its own copy of the data, or
-	// that keeps connections without a session, needs it.
-	AwaitRights(ctx context.Context, who []Identity, known uint64) (Rights, error)
-}
-
-// LogIn calls [Authenticator.LogIn] of a host. A host without accounts knows no user.
+// LogIn calls [Host.LogIn].
 func LogIn(ctx context.Context, host Host, c Credentials) ([]Identity, error) {
-	return Complete(host).LogIn(ctx, c)
+	return host.LogIn(ctx, c)
 }
 
 // LinkedLogin returns the identities of the account to which an address (ip) or a certificate (x509) is linked, or nil if
@@ -81,7 +68,7 @@ func LogIn(ctx context.Context, host Host, c Credentials) ([]Identity, error) {
 // without a session needs this. A plugin needs the grant to claim that identity.
 func LinkedLogin(ctx context.Context, host Host, link Identity) ([]Identity, error) {
 	who, err := LogIn(ctx, host, Credentials{Link: link})
-	if errors.Is(err, ErrNoAccount) || errors.Is(err, ErrWrongLogin) || errors.Is(err, CodeUnimplemented) { // the last two from an older host
+	if errors.Is(err, ErrNoAccount) {
 		return nil, nil
 	}
 	return who, err
@@ -99,7 +86,7 @@ type Rights struct {
 	SpaceRemoved int64
 
 	// Changes counts the changes of anybody's rights at this member since its start. If it has grown by two, the client may
-	// have had other rights in between, even with the same Version. It is 0 from releases up to 0.5.0.
+	// have had other rights in between, even with the same Version.
 	Changes uint64
 }
 

@@ -3,7 +3,6 @@ package sdk
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"time"
 )
@@ -37,40 +36,6 @@ func (o Outage) Unwrap() error { return ErrNotServing }
 // clients that ask for reads of old data. A member that is starting answers only read-only sessions.
 func (o Outage) Leaderless() bool { return o == OutageStarting || o == OutageCutOff }
 
-// OutageReporter is a Host that reports its outages. Frontends use it through an [OutageSignal].
-type OutageReporter interface {
-	// AwaitOutage returns the state of the member as soon as it is not the known one.
-	AwaitOutage(ctx context.Context, known Outage) (Outage, error)
-}
-
-// AwaitOutage calls [OutageReporter.AwaitOutage]. It polls the status of a host that lacks the method, as releases up to
-// 0.4.0 do, and then tells only whether the member is paused or cut off. It fails only when ctx ends.
-func AwaitOutage(ctx context.Context, host Host, known Outage) (Outage, error) {
-	if outage, err := Complete(host).AwaitOutage(ctx, known); err == nil {
-		return outage, nil
-	}
-	const interval = 250 * time.Millisecond
-	for served := time.Now(); ; {
-		select {
-		case <-time.After(interval):
-		case <-ctx.Done():
-			return known, ctx.Err()
-		}
-		outage := known
-		switch status, err := host.Status(ctx); {
-		case err == nil && status.Serving:
-			outage, served = NoOutage, time.Now()
-		case strings.HasSuffix(status.Why, Paused):
-			outage = OutagePaused
-		case time.Since(served) >= OutageDelay:
-			outage = OutageCutOff
-		}
-		if outage != known {
-			return outage, nil
-		}
-	}
-}
-
 // An OutageSignal passes the state of a member to any number of goroutines. The zero value has no outage.
 type OutageSignal struct {
 	mu     sync.Mutex // guards the fields below
@@ -79,12 +44,12 @@ type OutageSignal struct {
 	end    context.CancelCauseFunc
 }
 
-// Follow keeps the signal in the state of a host. When ctx ends, it sets OutageStopping and returns.
+// Follow keeps the signal in the state of a host. When ctx ends or the host is gone, it sets OutageStopping and returns.
 func (s *OutageSignal) Follow(ctx context.Context, host Host) {
 	defer s.Set(OutageStopping)
 	for known, _ := s.Current(); ; s.Set(known) {
 		var err error
-		known, err = AwaitOutage(ctx, host, known)
+		known, err = host.AwaitOutage(ctx, known)
 		if errors.Join(err, ctx.Err()) != nil {
 			return
 		}

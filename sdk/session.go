@@ -40,15 +40,15 @@ type Login struct {
 	Frontend string
 
 	// Address is the IP address of a plugin's client, with or without a port. The audit log lists it as claimed. Unlike an
-	// identity, it needs no grant and gives no permission. Releases up to 0.6.0 ignore it.
+	// identity, it needs no grant and gives no permission.
 	Address string
 
-	// Client, from [Admit], is charged with the memory of the session. The session ends when the gate gives the client up. Nil:
-	// the session is a client of its own. It does not cross the border of a plugin.
+	// Client, from [Host.Admit], is charged with the memory of the session. The session ends when the gate gives the client
+	// up. Nil: the session is a client of its own. It does not cross the border of a plugin.
 	Client Client
 
 	// Require makes the host answer with CodeAuthRequired until the client has proved enough; see [OpKind.NeedsLogin]. It does
-	// not cross the border of a plugin, and another host may ignore it, so rely on it only with SessionInfo.Guarded.
+	// not cross the border of a plugin.
 	Require Requirement
 
 	// AnyKeyUser is Credentials.AnyKeyUser for the logins in the session.
@@ -63,7 +63,6 @@ type SessionInfo struct {
 	Password [PasswordLen]byte
 	Timeout  time.Duration
 	ReadOnly bool
-	Guarded  bool // Login.Require asks for something, and the host enforces it
 }
 
 // Session is one client's session as served by one node. One goroutine may submit while one other receives.

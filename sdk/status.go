@@ -1,7 +1,6 @@
 package sdk
 
 import (
-	"context"
 	"slices"
 	"strings"
 )
@@ -26,14 +25,14 @@ type Status struct {
 	Zxid     int64 // last applied
 	Floor    int64 // the feed begins after this zxid
 	Last     int64 // of the newest transaction in the feed, or the floor
-	InMemory int64 // the feed has the transactions after this zxid in memory, and earlier ones on disk; 0 from releases up to 0.3.0
+	InMemory int64 // the feed has the transactions after this zxid in memory, and earlier ones on disk
 	Serving  bool
 	Why      string
 	Warnings []string // what somebody should see to though the node serves, such as little space on the disk
 	Members  []Member // of the cluster, by id
 	Learners []string // ids of the members that follow this node, in order, while it leads
 
-	Frontend string // the name of the asking frontend in the configuration; "" from releases up to 0.6.0
+	Frontend string // the name of the asking frontend in the configuration
 
 	LoginRequired bool // clients without a login can read nothing from this server, whatever ACLs say
 	HasAccounts   bool // the cluster has or had accounts, roles or spaces
@@ -73,12 +72,6 @@ func (s Status) Shortage() string {
 	return strings.Join(reasons, "; ")
 }
 
-// Surveyor is a Host that can ask the members of its cluster how they are.
-type Surveyor interface {
-	// MemberStates asks all members at once, also without a quorum, and lists them by id. It takes less than a second.
-	MemberStates(ctx context.Context) []MemberState
-}
-
 // MemberState is a member of the cluster, and how it is.
 type MemberState struct {
 	Member
@@ -96,12 +89,6 @@ var silences = []string{"no answer within", "timed out", "i/o timeout", "no rout
 // still serve clients, behind a network partition.
 func IsUnreachable(problem string) bool {
 	return slices.ContainsFunc(silences, func(text string) bool { return strings.Contains(problem, text) })
-}
-
-// Leveler is a Host that knows which releases the members of its cluster run.
-type Leveler interface {
-	// FeatureLevels asks the members. It takes as long as the slowest answer, some seconds at most.
-	FeatureLevels(ctx context.Context) FeatureLevels
 }
 
 // FeatureLevels says what a cluster writes, and what its members could read.

@@ -23,7 +23,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // host has a Status and nothing else.
 type host struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	status func() (sdk.Status, error)
 }
 

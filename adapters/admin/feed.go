@@ -58,9 +58,6 @@ func feedStatus(err error) int {
 	if errors.Is(err, sdk.ErrNotServing) {
 		return http.StatusServiceUnavailable
 	}
-	if errors.Is(err, sdk.CodeUnimplemented) {
-		return http.StatusNotImplemented
-	}
 	return http.StatusBadRequest
 }
 

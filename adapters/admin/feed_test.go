@@ -13,7 +13,7 @@ import (
 
 // record is a host whose change log is a list.
 type record struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	list  []sdk.Transaction
 	floor int64
 }

@@ -79,7 +79,7 @@ type member struct {
 func membersOf(ctx context.Context, host sdk.Host, status *sdk.Status) []member {
 	listens := make(map[string]string)
 	if slices.ContainsFunc(status.Members, func(m sdk.Member) bool { return m.Clients == "" }) {
-		for _, m := range sdk.Complete(host).MemberStates(ctx) {
+		for _, m := range host.MemberStates(ctx) {
 			listens[m.ID] = m.Clients
 		}
 	}

@@ -65,7 +65,7 @@ const surveyTimeout = 900 * time.Millisecond
 func (p *readiness) nameMembers(ctx context.Context, w http.ResponseWriter, said sentences) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	states := sdk.Complete(p.host).MemberStates(ctx)
+	states := p.host.MemberStates(ctx)
 	if ctx.Err() != nil {
 		fmt.Fprintf(w, "not all members have answered within %v: 'grove doctor' waits longer\n", surveyTimeout)
 		return

@@ -29,6 +29,6 @@ func (s *Server) follower(r *http.Request, host sdk.Host) func(sdk.Following) (s
 		return nil
 	}
 	return func(want sdk.Following) (sdk.Feed, error) {
-		return sdk.Complete(host).FollowAs(r.Context(), who, want)
+		return host.FollowAs(r.Context(), who, want)
 	}
 }

@@ -2,7 +2,7 @@
 // ordinary nodes of a counted subtree. The server runs it in its own process, with the rights of [Grant].
 // cmd/grove/manual/etcd.md describes it for users, and DESIGN.md has the details.
 //
-// The frontend holds no keys. It reads them through [sdk.KeyReader], and writes them with [sdk.OpKeys]. The revisions and
+// The frontend holds no keys. It reads them through [sdk.Host], and writes them with [sdk.OpKeys]. The revisions and
 // the leases are part of the replicated state, so they are the same on every member and after every restart.
 //
 //   - internal/store has the root and the sessions, and internal/events follows the feed for watchers.

@@ -20,12 +20,32 @@ import (
 
 // electingHost is a member that can lose its leader.
 type electingHost struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	leaderless atomic.Bool
 }
 
 func (h *electingHost) Status(context.Context) (sdk.Status, error) {
 	return sdk.Status{Serving: !h.leaderless.Load()}, nil
+}
+
+func (h *electingHost) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
+	tick := time.NewTicker(250 * time.Millisecond)
+	defer tick.Stop()
+	for served, now := time.Now(), known; ; {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return known, ctx.Err()
+		}
+		if !h.leaderless.Load() {
+			now, served = sdk.NoOutage, time.Now()
+		} else if time.Since(served) >= sdk.OutageDelay {
+			now = sdk.OutageCutOff
+		}
+		if now != known {
+			return now, nil
+		}
+	}
 }
 
 func TestStreamsThatRequireALeaderOutlastAnElection(t *testing.T) {

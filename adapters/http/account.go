@@ -45,7 +45,7 @@ type account struct {
 func openAccount(host sdk.Host, w http.ResponseWriter, r *http.Request) *account {
 	a := &account{kept: requestCost + headerKeyCost*len(r.Header), conn: http.NewResponseController(w)}
 	a.ctx, a.cancel = context.WithCancelCause(trackUnanswered(r.Context()))
-	a.client = sdk.Admit(host, frontend, clientip.Of(r.RemoteAddr), a.giveUp)
+	a.client = host.Admit(frontend, clientip.Of(r.RemoteAddr), a.giveUp)
 	a.hold = a.client.Hold()
 	return a
 }

@@ -86,7 +86,7 @@ type caller struct {
 
 // run opens the session and passes on its events. It closes the session when its entry ends.
 func (c *caller) run(host sdk.Host, require sdk.Requirement) {
-	client := sdk.Admit(host, frontend, c.address, func(why error) {
+	client := host.Admit(frontend, c.address, func(why error) {
 		c.givenUp.Store(&why)
 		c.entry.End()
 	})

@@ -12,7 +12,7 @@ import (
 
 // echo is a host whose sessions answer every operation at once, and note when it is closed.
 type echo struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	opened, closed int
 	fails          error
 }

@@ -31,7 +31,7 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	client := sdk.Admit(l.host, frontend, clientip.Of(conn.RemoteAddr().String()), func(error) { _ = conn.Close() })
+	client := l.host.Admit(frontend, clientip.Of(conn.RemoteAddr().String()), func(error) { _ = conn.Close() })
 	return &connection{Conn: conn, client: client, hold: client.Hold()}, nil
 }
 

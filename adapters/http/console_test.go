@@ -9,14 +9,14 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/http"
-	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // TestConsole: the page is served without a login, may load only files of this server, and names only files that exist.
 func TestConsole(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		a := serve(t, struct{ sdk.Host }{}, http.Config{Require: []string{"x509"}})
+		a := serve(t, open(t, core.Config{}), http.Config{Require: []string{"x509"}})
 		get := func(address string) answer {
 			response, err := a.client.Get(a.url + address)
 			if err != nil {

@@ -209,7 +209,7 @@ func (l *keyLister) readNames(span sdk.KeySpan) (result *sdk.KeyResult, err erro
 	for limit := int64(searchNodes); ; limit = max(limit/8, 1) {
 		get := sdk.KeyStep{Kind: sdk.KeyGet, Span: span, Query: sdk.KeyQuery{Limit: limit, NoData: true}}
 		err = budget.Do(l.call.ctx, l.call.account, func(ctx context.Context) (err error) {
-			result, err = sdk.Complete(l.host).ReadKeys(ctx, l.reach.root, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{get}})
+			result, err = l.host.ReadKeys(ctx, l.reach.root, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{get}})
 			return err
 		})
 		_, refused := errors.AsType[*failure](err)

@@ -238,7 +238,7 @@ type loginChecker interface {
 // place of any old one. The host then ends or refuses all that has this credential when a reload or a new account revokes
 // the user. For other callers, and for a host that is no loginChecker, it returns who.
 func (p *proof) withLocalCredential(ctx context.Context, host sdk.Host, who []sdk.Identity) ([]sdk.Identity, error) {
-	checker, ok := sdk.Capability[loginChecker](host)
+	checker, ok := host.(loginChecker)
 	if p.fileUser == nil || !ok {
 		return who, nil
 	}
@@ -272,7 +272,7 @@ func callAs[T any](ctx context.Context, host sdk.Host, p *proof, who *[]sdk.Iden
 		*who = renewed
 		result, err = f()
 	}
-	_, checked := sdk.Capability[loginChecker](host)
+	_, checked := host.(loginChecker)
 	if err == nil && !checked && len(p.fileUser(ctx)) == 0 {
 		_ = discard(result) // the ended login is the cause
 		return none, sdk.ErrRevoked

@@ -50,10 +50,7 @@ func (h members) getMembers(c *call) (any, error) {
 	if h.doctor != nil {
 		vitals = h.doctor.Vitals(c.ctx)
 	}
-	states := sdk.Complete(h.host).MemberStates(c.ctx)
-	if states == nil {
-		return nil, answered(sdk.CodeUnimplemented, "")
-	}
+	states := h.host.MemberStates(c.ctx)
 	members := []member{}
 	for _, m := range states {
 		var v Vitals

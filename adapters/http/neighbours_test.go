@@ -61,7 +61,7 @@ func (c budgetedClient) Hold() sdk.Hold { return c.account.Hold() }
 func (c budgetedClient) Close()         { c.account.Close() }
 
 func (b budgeted) Admit(frontend, address string, disconnect func(error)) sdk.Client {
-	return budgetedClient{sdk.Admit(nil, frontend, address, nil), b.Budget.Open(address, disconnect)}
+	return budgetedClient{sdk.UnimplementedHost{}.Admit(frontend, address, nil), b.Budget.Open(address, disconnect)}
 }
 
 func (b budgeted) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {

@@ -1,7 +1,6 @@
 package http
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -152,17 +151,14 @@ type view struct {
 	ranges   []sdk.KeyPerm   // of etcd's keys, which it may use besides
 }
 
-// viewOf returns the view of the caller. A host without accounts hides nothing.
+// viewOf returns the view of the caller.
 func viewOf(c *call) (v view, err error) {
 	var rights sdk.Rights
 	err = c.as(func(s *caller) (err error) {
 		host, who := c.callers.host, s.proved
 		rights, err = callAs(c.ctx, host, &c.proof, &who, func(sdk.Rights) error { return nil }, func() (sdk.Rights, error) {
-			return sdk.Complete(host).AwaitRights(c.ctx, who, 0)
+			return host.AwaitRights(c.ctx, who, 0)
 		})
-		if errors.Is(err, sdk.CodeUnimplemented) {
-			return nil
-		}
 		return err
 	})
 	v.ranges = rights.Keys

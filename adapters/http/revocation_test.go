@@ -285,20 +285,17 @@ func TestHarmlessReloadDuringLogin(t *testing.T) {
 	}
 }
 
-// olderHost is the wrapper of a program that does not know Node.CheckLogin.
-type olderHost struct {
-	sdk.Host
-	sdk.IdentityReader
-}
+// plainHost lacks Node.CheckLogin, as the host of a plugin does.
+type plainHost struct{ sdk.Host }
 
-// TestRemovedFileUserBehindOlderHost: a reload ends a login that is under way, and also a watch that is open.
-func TestRemovedFileUserBehindOlderHost(t *testing.T) {
+// TestRemovedFileUserBehindPlainHost: a reload ends a login that is under way, and also a watch that is open.
+func TestRemovedFileUserBehindPlainHost(t *testing.T) {
 	for before, address := range map[string]string{"session": "/v1/node?path=/", "feed": "/v1/watch", "snapshot": "/v1/snapshot?path=/", "event": ""} {
 		t.Run(before, func(t *testing.T) {
 			simtest.Run(t, func(t *testing.T) {
 				node, file := open(t, core.Config{}), &usersFile{}
 				host := reloadingHost{node, before, sync.OnceFunc(func() { file.removeBob(node) })}
-				bob := serve(t, olderHost{host, host}, http.Config{Login: file.login}).as("bob", "file")
+				bob := serve(t, plainHost{host}, http.Config{Login: file.login}).as("bob", "file")
 				bob.client.Timeout = 10 * time.Second
 				if address != "" {
 					bob.fails("GET", address, "", 401, "AuthFailed")

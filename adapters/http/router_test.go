@@ -51,7 +51,7 @@ func (endless) Export(ctx context.Context, _ Caller, options ExportOptions) (*Ex
 // TestTurns: however many slow requests a caller sends, another caller waits for one of them, which has a timeout.
 func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := newRouter(new(Config{Subtrees: endless{}}.withDefaults()), slog.Default(), nil, t.Context(), new(sdk.OutageSignal))
+		server := newRouter(new(Config{Subtrees: endless{}}.withDefaults()), slog.Default(), sdk.UnimplementedHost{}, t.Context(), new(sdk.OutageSignal))
 		export := func(user, path string) *httptest.ResponseRecorder {
 			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://localhost/v1/export?sync=false&path="+path, nil)
 			r.SetBasicAuth(user, "x")

@@ -68,7 +68,7 @@ func (h *sessions) getSessions(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	seer.clients = sdk.Complete(h.host).Clients(c.ctx)
+	seer.clients = h.host.Clients(c.ctx)
 	all = slices.DeleteFunc(all[first(all, after):], func(s sdk.SessionState) bool { return seer.hides(&s) })
 	page := struct {
 		Sessions []session `json:"sessions"`
@@ -95,7 +95,7 @@ func (h *sessions) all(c *call) ([]sdk.SessionState, error) {
 		return nil, busy(err)
 	}
 	defer release()
-	all, err := sdk.Complete(h.host).Sessions(c.ctx)
+	all, err := h.host.Sessions(c.ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -138,27 +138,15 @@ func (h *sessions) endSession(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch err = endSessionAs(c, sdk.Complete(h.host), by, id); {
+	switch err = h.host.EndSessionAs(c.ctx, by, id); {
 	case errors.Is(err, sdk.CodeNoAuth):
 		return nil, &failure{http.StatusForbidden, "NoAuth", "ending a session needs the right sessions, or a user of auth.super"}
 	case errors.Is(err, sdk.ErrNoSession):
 		return nil, &failure{http.StatusNotFound, "NoSession", sessionID(id) + ": there is no such session"}
-	case err != nil && !errors.Is(err, sdk.CodeUnimplemented): // the host does not say whether it has proposed the end
+	case err != nil: // the host does not say whether it has proposed the end
 		noteUnanswered(c.ctx)
 	}
 	return map[string]any{"id": sessionID(id)}, err
-}
-
-// endSessionAs leaves the permission and the audit log to the host. For a host that cannot do that, it checks the permission
-// itself.
-func endSessionAs(c *call, host sdk.CompleteHost, by sdk.Operator, id int64) error {
-	if err := host.EndSessionAs(c.ctx, by, id); !errors.Is(err, sdk.CodeUnimplemented) {
-		return err
-	}
-	if who, err := c.identities(); !sdk.IsSuper(who) {
-		return cmp.Or[error](err, sdk.CodeNoAuth)
-	}
-	return host.EndSession(c.ctx, id)
 }
 
 const (

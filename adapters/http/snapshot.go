@@ -36,9 +36,9 @@ func (h watches) getSnapshot(c *call, path string) (any, error) {
 	ctx, leave := c.lasting()
 	defer leave()
 	snapshot, err := callAs(ctx, h.host, &c.proof, &proved, sdk.Snapshot.Close, func() (sdk.Snapshot, error) {
-		return sdk.Complete(h.host).SnapshotAs(ctx, proved, path)
+		return h.host.SnapshotAs(ctx, proved, path)
 	})
-	if errors.Is(err, sdk.ErrRevoked) || errors.Is(err, sdk.CodeUnimplemented) {
+	if errors.Is(err, sdk.ErrRevoked) {
 		return nil, err
 	} else if err != nil { // too many snapshots are open, or a migration is copying the tree
 		return nil, errBusy.saying("%v", err)

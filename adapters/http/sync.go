@@ -46,7 +46,7 @@ func (c *call) sync(s *caller) error {
 	if !s.session.Info().ReadOnly {
 		ctx, cancel := context.WithTimeout(c.ctx, readIndexTime)
 		defer cancel()
-		if err := sdk.Complete(c.callers.host).Sync(ctx); err == nil {
+		if err := c.callers.host.Sync(ctx); err == nil {
 			return nil
 		}
 	}

@@ -20,8 +20,6 @@ type lagging struct {
 	catchUp func()
 }
 
-func (l lagging) WrappedHost() sdk.Host { return l.Host }
-
 func (l lagging) Sync(context.Context) error {
 	l.catchUp()
 	return nil

@@ -53,8 +53,7 @@ type watching struct {
 	nextPlace time.Time // before which it sends no place without an event
 	owesPlace bool      // it has held one back
 
-	proved   []sdk.Identity // of the caller
-	filtered bool           // the host leaves out what they may not read
+	proved []sdk.Identity // of the caller
 }
 
 // changeHead begins the event of a transaction. It takes the zxid, the time and the session; the list of changes follows.
@@ -133,12 +132,7 @@ func (h watches) newest(c *call) (zxid int64, proved []sdk.Identity, err error) 
 // open returns the feed of the caller.
 func (w *watching) open() (sdk.Feed, error) {
 	return callAs(w.ctx, w.host, &w.call.proof, &w.proved, sdk.Feed.Close, func() (sdk.Feed, error) {
-		feed, err := sdk.Complete(w.host).FollowAs(w.ctx, w.proved, w.want)
-		w.filtered = !errors.Is(err, sdk.CodeUnimplemented)
-		if !w.filtered {
-			return w.host.Follow(w.ctx, w.want)
-		}
-		return feed, err
+		return w.host.FollowAs(w.ctx, w.proved, w.want)
 	})
 }
 
@@ -278,18 +272,12 @@ func (w *watching) sendChanges(t *sdk.Transaction) (sent bool, err error) {
 		return true, w.send("gap", t.Zxid, place{t.Zxid})
 	}
 	for i := range t.Changes {
-		seen, may, err := w.seen(&t.Changes[i])
-		if err != nil {
-			return false, err
-		} else if !may {
-			continue
-		}
 		if sent {
 			w.out = append(w.out, ',')
 		} else {
 			w.out, sent = fmt.Appendf(w.out, changeHead, t.Zxid, t.Time, sessionID(t.Session)), true
 		}
-		text, err := w.call.account.marshal(w.ctx, seen)
+		text, err := w.call.account.marshal(w.ctx, w.seen(&t.Changes[i]))
 		if err != nil {
 			return false, err
 		}
@@ -338,32 +326,24 @@ func (w *watching) cost(t *sdk.Transaction) (largest int) {
 	return largest
 }
 
-// seen returns a change, with the data if the caller wants that, and reports whether the caller may learn of it.
-func (w *watching) seen(change *sdk.Change) (seen changeSeen, may bool, err error) {
-	unchecked := change.Private && !w.filtered // a program has wrapped the host in a type that lacks sdk.IdentityReader
-	if unchecked {
-		if may, err := w.call.mayLearn(change.Path); err != nil || !may {
-			return seen, false, err
-		}
-	}
-	seen = changeSeen{Kind: change.Kind.String(), Path: change.Path, Version: change.Version}
-	if w.data && !unchecked && (change.Kind == sdk.Created || change.Kind == sdk.Changed) {
+// seen returns a change, with the data if the caller wants that.
+func (w *watching) seen(change *sdk.Change) changeSeen {
+	seen := changeSeen{Kind: change.Kind.String(), Path: change.Path, Version: change.Version}
+	if w.data && (change.Kind == sdk.Created || change.Kind == sdk.Changed) {
 		seen.shown = show(change.Data, false)
 	}
-	return seen, true, nil
+	return seen
 }
 
 // untilRightsChange returns a context that ends with the watch, or when roles or spaces hide or reveal watched nodes.
 // The caller must call stop, which ends a goroutine.
-//
-// Unlike sdk.Following.RightsAfter, it also works with a server of 0.6.0, and with a host that lacks sdk.IdentityReader.
 func (w *watching) untilRightsChange() (period context.Context, stop func()) {
 	period, end := context.WithCancel(w.ctx)
-	host, who, roots := sdk.Complete(w.host), w.proved, rootsOfPatterns(w.want.Paths)
+	host, who, roots := w.host, w.proved, rootsOfPatterns(w.want.Paths)
 	now, err := readrights.Await(period, host, who, readrights.State{})
 	var waiting sync.WaitGroup
 	waiting.Go(func() {
-		// After an error the host has no roles, or the login has ended, which the feed reports.
+		// After an error the login has ended, which the feed reports.
 		for err == nil {
 			before := now
 			now, err = readrights.Await(period, host, who, before)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
@@ -186,15 +185,7 @@ func TestPrivateChanges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Run("node", func(t *testing.T) {
-		simtest.Run(t, func(t *testing.T) { privateChanges(t, open(t, core.Config{Digest: sha256})) })
-	})
-	t.Run("wrapped", func(t *testing.T) {
-		simtest.Run(t, func(t *testing.T) { privateChanges(t, &ailing{Host: open(t, core.Config{})}) })
-	})
-	t.Run("with methods that cannot", func(t *testing.T) {
-		simtest.Run(t, func(t *testing.T) { privateChanges(t, sdk.Complete(&ailing{Host: open(t, core.Config{})})) })
-	})
+	simtest.Run(t, func(t *testing.T) { privateChanges(t, open(t, core.Config{Digest: sha256})) })
 }
 
 func privateChanges(t *testing.T, host sdk.Host) {
@@ -357,50 +348,4 @@ func TestAWatchResumesFromBeforeAChangeOfRights(t *testing.T) {
 		watch.want("ready", "")
 		watch.want("change", "created /shelf")
 	})
-}
-
-// olderServer answers as the host of a plugin does at a server of 0.6.0.
-type olderServer struct{ *core.Node }
-
-func (s olderServer) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
-	if want.RightsAfter != nil {
-		return nil, sdk.CodeUnimplemented
-	}
-	return s.Node.FollowAs(ctx, who, want)
-}
-
-func (s olderServer) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-	if want.RightsAfter != nil {
-		return nil, sdk.CodeUnimplemented
-	}
-	return s.Node.Follow(ctx, want)
-}
-
-// unfilteredHost cannot limit a feed to a reader.
-type unfilteredHost struct{ *core.Node }
-
-func (unfilteredHost) FollowAs(context.Context, []sdk.Identity, sdk.Following) (sdk.Feed, error) {
-	return nil, sdk.CodeUnimplemented
-}
-
-func TestAWatchGetsAGapFromAHostWithoutRightsAfter(t *testing.T) {
-	for name, wrap := range map[string]func(*core.Node) sdk.Host{
-		"older server":    func(n *core.Node) sdk.Host { return olderServer{n} },
-		"unfiltered host": func(n *core.Node) sdk.Host { return unfilteredHost{n} },
-	} {
-		t.Run(name, func(t *testing.T) {
-			simtest.Run(t, func(t *testing.T) {
-				admin := serve(t, wrap(open(t, core.Config{})), http.Config{}).admin()
-				watch := admin.addUser("bob").watch("pattern=/sh*/**", "")
-				watch.want("ready", "")
-				admin.ask("POST", "/v1/spaces", `{"name":"shop","path":"/shop"}`, nil)
-				synctest.Wait()
-				admin.ask("POST", "/v1/node", `{"path":"/shop/hidden"}`, nil)
-				admin.ask("POST", "/v1/node", `{"path":"/shelf"}`, nil)
-				admin.ask("POST", "/v1/node", `{"path":"/shed"}`, nil) // so that the test ends without a gap too
-				watch.want("gap", "")
-				watch.want("change", "created /shelf")
-			})
-		})
-	}
 }

@@ -31,7 +31,7 @@ const defaultAccountMaxBytes = 64 << 20
 
 // listStreamIDs returns the IDs of the accounts' streams. It first waits a moment for the member to serve.
 func (f *Frontend) listStreamIDs(ctx context.Context) (ids []int64) {
-	host := sdk.Complete(f.whole)
+	host := f.whole
 	waiting, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	all, err := host.AwaitStreams(waiting, 0)
@@ -55,7 +55,7 @@ func (f *Frontend) wakeForAccountStreams(ctx context.Context) (stop func()) {
 	waiting.Go(func() {
 		var all sdk.Streams
 		for err := error(nil); err == nil && len(all.List) == 0; {
-			all, err = sdk.Complete(f.whole).AwaitStreams(ctx, all.Version) // after a lasting error, the first client wakes it
+			all, err = f.whole.AwaitStreams(ctx, all.Version) // after a lasting error, the first client wakes it
 			if errors.Is(err, sdk.ErrNotServing) && sleep.For(ctx, jsapi.MinRetryDelay) {
 				err = nil
 			}
@@ -206,7 +206,7 @@ func (f *Frontend) checkDebt(ctx context.Context, b *broker, debt publisher.Debt
 			return debt.Check(ctx, account.JetStream, f.settings.Stream)
 		}
 	}
-	all, err := sdk.Complete(f.whole).AwaitStreams(ctx, 0)
+	all, err := f.whole.AwaitStreams(ctx, 0)
 	if err != nil || id > all.Zxid || slices.ContainsFunc(all.List, func(s sdk.Stream) bool { return s.ID == id }) {
 		return err
 	}

@@ -47,7 +47,7 @@ type partOf struct {
 func (p partOf) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
 	for seen := known; ; {
 		var err error
-		seen, err = sdk.AwaitOutage(ctx, p.Host, seen)
+		seen, err = p.Host.AwaitOutage(ctx, seen)
 		if err != nil || seen != known && seen != sdk.OutageCutOff {
 			return seen, err
 		}

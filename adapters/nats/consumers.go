@@ -20,7 +20,6 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
-	"github.com/grove-coordination/grove/sdk"
 )
 
 // durables returns what saves the durable consumers of an embedded server with JetStream.
@@ -158,7 +157,7 @@ func (f *Frontend) allStreams(ctx context.Context) ([]consumers.Stream, error) {
 	}
 	streams := []consumers.Stream{{JetStream: b.js}}
 	if b.server != nil {
-		known, _ := sdk.Complete(f.whole).AwaitStreams(ctx, 0) // a host without accounts has none
+		known, _ := f.whole.AwaitStreams(ctx, 0) // a plugin without the grant streams has none
 		streamAccounts := make(map[int64]*embedded.StreamAccount)
 		for _, account := range b.server.StreamAccounts().All() {
 			streamAccounts[account.ID] = account

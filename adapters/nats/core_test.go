@@ -311,6 +311,8 @@ func check(t *testing.T, got, want map[string]string) {
 // mute is a core that shows no snapshots.
 type mute struct{ sdk.Host }
 
+func (mute) Snapshot(context.Context, string) (sdk.Snapshot, error) { return nil, sdk.CodeNoAuth }
+
 // teams is a server with an embedded NATS server, and the spaces /red of the account ann and /blue of ben.
 type teams struct {
 	t       *testing.T

@@ -121,9 +121,6 @@ type subscribedHost struct {
 	subscribers *fanout.Subscribers
 }
 
-// WrappedHost implements sdk.HostWrapper.
-func (h subscribedHost) WrappedHost() sdk.Host { return h.Host }
-
 // Follow implements sdk.Host.
 func (h subscribedHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
 	status, err := h.Status(ctx)

@@ -136,10 +136,11 @@ func (e *ensemble) leader() (leader int) {
 }
 
 // host is a node for those who do not mind that it is closed and comes back.
-func (e *ensemble) host(i int) sdk.Host { return &inconstant{e, i} }
+func (e *ensemble) host(i int) sdk.Host { return &inconstant{ensemble: e, i: i} }
 
 // inconstant is a host that is away for a while, and whose feeds end then.
 type inconstant struct {
+	bareHost
 	*ensemble
 	i int
 }
@@ -161,6 +162,27 @@ func (h *inconstant) Status(ctx context.Context) (sdk.Status, error) {
 		return sdk.Status{}, err
 	}
 	return node.Status(ctx)
+}
+
+// AwaitOutage outlasts the node, and reports it as cut off while it is away.
+func (h *inconstant) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
+	tick := time.NewTicker(250 * time.Millisecond)
+	defer tick.Stop()
+	for served, now := time.Now(), known; ; {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return known, ctx.Err()
+		}
+		if status, _ := h.Status(ctx); status.Serving {
+			now, served = sdk.NoOutage, time.Now()
+		} else if time.Since(served) >= sdk.OutageDelay {
+			now = sdk.OutageCutOff
+		}
+		if now != known {
+			return now, nil
+		}
+	}
 }
 
 func (h *inconstant) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {

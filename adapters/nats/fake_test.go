@@ -28,9 +28,32 @@ import (
 
 var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
 
+// bareHost has no spaces and no outages, and grants neither snapshots nor streams.
+type bareHost struct{ sdk.UnimplementedHost }
+
+func (bareHost) Snapshot(context.Context, string) (sdk.Snapshot, error) { return nil, sdk.CodeNoAuth }
+
+func (bareHost) AwaitStreams(context.Context, uint64) (sdk.Streams, error) {
+	return sdk.Streams{}, sdk.CodeNoAuth
+}
+
+func (bareHost) AwaitRights(ctx context.Context, _ []sdk.Identity, known uint64) (sdk.Rights, error) {
+	if known != 0 {
+		<-ctx.Done()
+	}
+	return sdk.Rights{Version: 1}, ctx.Err()
+}
+
+func (bareHost) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
+	if known == sdk.NoOutage {
+		<-ctx.Done()
+	}
+	return sdk.NoOutage, ctx.Err()
+}
+
 // fakeTree is a host that has nothing but a feed.
 type fakeTree struct {
-	sdk.Host
+	bareHost
 
 	mu    sync.Mutex // guards what follows
 	txns  []sdk.Transaction

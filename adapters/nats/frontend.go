@@ -383,7 +383,7 @@ func startsRetired(ctx context.Context, host sdk.Host) bool {
 	if status, err := host.Status(ctx); err != nil || status.Role != "shutdown" {
 		return false
 	}
-	outage, _ := sdk.Complete(host).AwaitOutage(ctx, "unknown") // no member is in that state, so the call returns at once
+	outage, _ := host.AwaitOutage(ctx, "unknown") // no member is in that state, so the call returns at once
 	return isRetired(outage)
 }
 

@@ -327,8 +327,7 @@ func TestServeEndsWithItsContext(t *testing.T) {
 
 // startingHost refuses calls until a time, and then has the stream of one account.
 type startingHost struct {
-	sdk.Host
-	sdk.StreamKeeper
+	sdk.UnimplementedHost
 	until time.Time
 }
 
@@ -360,7 +359,7 @@ func TestAdapterAsksAStartingMemberAgainForItsStreams(t *testing.T) {
 
 // starting is a node that does not answer at first.
 type starting struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	refusals int
 }
 

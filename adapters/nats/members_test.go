@@ -240,7 +240,6 @@ func TestStreamSurvivesChangesOfMembers(t *testing.T) {
 			defer func() { <-slots }()
 			t.Run(s.name, func(t *testing.T) {
 				f := openFleet(t, long) // as grove serve does; without form the NATS cluster is there some seconds sooner
-				f.prepare = func(_ string, _ *Frontend, host sdk.Host) sdk.Host { return withAccounts{host.(fleetHost)} }
 				f.addTeam()
 				start := time.Now()
 				for step := range strings.SplitSeq(s.steps, ", ") {
@@ -304,11 +303,6 @@ func (f *fleet) eachReader(do func()) {
 	}
 	f.fleetReader = f.readers[0]
 }
-
-// withAccounts is a fleetHost with all capabilities of the tree.
-type withAccounts struct{ fleetHost }
-
-func (h withAccounts) WrappedHost() sdk.Host { return h.Host }
 
 func openFleet(t *testing.T, form bool) *fleet {
 	f := &fleet{t: t, dir: t.TempDir(), form: form, adapters: map[string]*adapter{}, relays: map[string]*Relay{}}

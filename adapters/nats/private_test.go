@@ -31,12 +31,7 @@ var (
 )
 
 // closedHost is a server that lets in nobody without a login.
-type closedHost struct {
-	sdk.Host
-	sdk.Snapshotter
-}
-
-func (h closedHost) Sync(ctx context.Context) error { return sdk.Complete(h.Host).Sync(ctx) }
+type closedHost struct{ sdk.Host }
 
 func (c closedHost) Status(ctx context.Context) (sdk.Status, error) {
 	status, err := c.Host.Status(ctx)
@@ -124,7 +119,7 @@ func TestBucketFollowsACLs(t *testing.T) {
 		want["a"] = "secret"
 		shows(t, ns.ClientURL(), want)
 		a.stop()
-		start(t, closedHost{node, node}, grants, settings)
+		start(t, closedHost{node}, grants, settings)
 		shows(t, ns.ClientURL(), map[string]string{})
 	})
 }
@@ -141,7 +136,7 @@ func TestNothingIsPublicWhereLoginsAreRequired(t *testing.T) {
 		w := openWriter(t, node)
 		w.create("/open", "secret")
 		settings := map[string]any{"url": ns.ClientURL(), "requests": true}
-		a := start(t, closedHost{node, node}, grants, settings)
+		a := start(t, closedHost{node}, grants, settings)
 		if m := stream(t, ns.ClientURL(), 1)[0]; len(m.Data()) > 0 || m.Headers().Get("Grove-Withheld") != "true" {
 			t.Errorf("the stream shows %v %q", m.Headers(), m.Data())
 		}
@@ -157,7 +152,7 @@ func TestNothingIsPublicWhereLoginsAreRequired(t *testing.T) {
 		a.stop()
 		await(t, "no request is lost at the adapter that has stopped", func() bool { return !ns.GlobalAccount().SubscriptionInterest("grove-service.get") })
 		settings["data"] = "all"
-		start(t, closedHost{node, node}, grants, settings)
+		start(t, closedHost{node}, grants, settings)
 		await(t, "requests are answered", func() bool {
 			_, code := ask(t, conn, "grove-service.get", `{"path":"/open"}`)
 			return code == ""

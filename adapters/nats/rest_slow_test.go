@@ -191,10 +191,6 @@ type migrating struct{ sdk.Host }
 
 func (migrating) Open(context.Context, sdk.Login) (sdk.Session, error) { return nil, sdk.ErrNotServing }
 
-func (m migrating) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
-	return sdk.AwaitOutage(ctx, m.Host, known) // a migration is no outage
-}
-
 func (m migrating) Status(ctx context.Context) (sdk.Status, error) {
 	status, err := m.Host.Status(ctx)
 	status.Serving, status.Why = false, "this cluster follows a ZooKeeper ensemble"

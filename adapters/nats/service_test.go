@@ -271,8 +271,6 @@ type syncedLate struct {
 	catchUp chan func()
 }
 
-func (l syncedLate) WrappedHost() sdk.Host { return l.Host }
-
 func (l syncedLate) Sync(context.Context) error {
 	for len(l.catchUp) > 0 {
 		(<-l.catchUp)()

@@ -9,8 +9,7 @@ import (
 
 // linkless is a host that fails every login.
 type linkless struct {
-	sdk.Host
-	sdk.Authenticator
+	sdk.UnimplementedHost
 	err error
 }
 

@@ -79,7 +79,7 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 	wanted, stop := context.WithCancel(ctx)
 	defer stop()
 	c.out.wanted, c.out.stop = wanted, stop
-	c.client = sdk.Admit(host, c.server.Name(), c.address, c.giveUp)
+	c.client = host.Admit(c.server.Name(), c.address, c.giveUp)
 	defer c.client.Close()
 	c.request = c.client.Hold()
 	c.in.hold, _ = c.client.Hold().(spareHold)
@@ -89,7 +89,7 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 		return err
 	}
 	c.confirmer, _ = session.(sdk.Confirmer)
-	c.out.keeper.host, _ = sdk.Capability[leveled](host)
+	c.out.keeper.host, _ = host.(leveled)
 	c.out.keeper.readOnly = session.Info().ReadOnly
 	c.timeout = session.Info().Timeout
 	c.out.maxWait = c.timeout

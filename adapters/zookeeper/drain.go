@@ -21,11 +21,11 @@ const (
 	drainInterval = 5 * time.Millisecond
 )
 
-// awaitStop reports whether the member stops. It returns false if ctx ends first, or the host cannot tell.
+// awaitStop reports whether the member stops. It returns false if ctx ends first, or the host is gone.
 func awaitStop(ctx context.Context, host sdk.Host) bool {
 	for outage := sdk.NoOutage; outage != sdk.OutageStopping; {
 		var err error
-		outage, err = sdk.Complete(host).AwaitOutage(ctx, outage)
+		outage, err = host.AwaitOutage(ctx, outage)
 		if err != nil {
 			return false
 		}

@@ -13,6 +13,7 @@ import (
 
 // fakeHost is a host of a few nodes. Reads are answered by Submit, writes by "another": they make a wake token.
 type fakeHost struct {
+	sdk.UnimplementedHost
 	plain    bool // its sessions are no sdk.Poller
 	readOnly bool // its sessions are
 
@@ -61,8 +62,13 @@ func (h *fakeHost) Status(context.Context) (sdk.Status, error) {
 	return h.status, nil
 }
 
-// Sessions implements sdk.Inspector.
+// Sessions implements sdk.Host.
 func (h *fakeHost) Sessions(context.Context) ([]sdk.SessionState, error) { return h.states, nil }
+
+// AwaitRights implements sdk.Host for a server without spaces.
+func (h *fakeHost) AwaitRights(context.Context, []sdk.Identity, uint64) (sdk.Rights, error) {
+	return sdk.Rights{Version: 1}, nil
+}
 
 // end ends every session, as a node does that loses its quorum.
 func (h *fakeHost) end() {

@@ -363,13 +363,11 @@ func TestOneOfManyCreatesANodeThatARuleJudges(t *testing.T) {
 }
 
 // strictHost is a server whose gate requires a login that the frontend does not know of.
-type strictHost struct{ sdk.Host }
-
-func (h strictHost) WrappedHost() sdk.Host { return h.Host }
+type strictHost struct{ *core.Node }
 
 func (h strictHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
 	login.Require = sdk.Requirement{Schemes: []string{"sasl"}}
-	return h.Host.Open(ctx, login)
+	return h.Node.Open(ctx, login)
 }
 
 func TestGateRefusesAStrangersQuestionForKeeper(t *testing.T) {

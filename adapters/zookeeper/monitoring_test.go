@@ -127,20 +127,6 @@ func TestCheckWords(t *testing.T) {
 	}
 }
 
-// TestWordsWithoutAnInspector: what the host cannot list is refused.
-func TestWordsWithoutAnInspector(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		host := newFakeHost()
-		host.status.Serving = true
-		address, _ := serve(t, struct{ sdk.Host }{host}, zookeeper.Config{Words: []string{"*"}})
-		for _, word := range []string{"dump", "wchs", "wchc", "wchp"} {
-			if text := ask(t, address, word); !strings.Contains(text, "not in the whitelist") {
-				t.Errorf("%s: %q", word, text)
-			}
-		}
-	})
-}
-
 // TestWordsReadOnly: a node that lets clients read without a quorum says so.
 func TestWordsReadOnly(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {

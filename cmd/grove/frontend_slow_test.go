@@ -48,7 +48,7 @@ func TestPlugintestGivesNameAndGrants(t *testing.T) {
 	if status, err := host.Status(t.Context()); status.Frontend != "door" {
 		t.Errorf("the name is %q, %v", status.Frontend, err)
 	}
-	if _, err := sdk.Complete(host).KeyStatus(t.Context(), "/kv"); err != nil {
+	if _, err := host.KeyStatus(t.Context(), "/kv"); err != nil {
 		t.Errorf("the key root: %v", err)
 	}
 	session := sdk.NewReopeningCaller(host, sdk.Login{})

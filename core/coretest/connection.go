@@ -14,7 +14,7 @@ var errNotRunning = errors.New("the node does not run")
 type connection struct {
 	sdk.Session
 	process *process
-	syncer  sdk.Syncer
+	syncer  sdk.Host
 }
 
 // connect opens or resumes a session at a node.

@@ -11,17 +11,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/core/coretest"
-	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/clienttest"
 )
 
 // site is a member on virtual time, with the frontend and the owners of two spaces.
 type site struct {
 	t          *testing.T
-	node       *core.Node
+	server     *clienttest.Server
 	front      *frontend
 	cancel     func() // asks the frontend to stop
 	admin      sdk.Nodes
@@ -37,14 +35,8 @@ func must[T any](value T, err error) T {
 
 func simulate(t *testing.T, story func(s *site)) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster := coretest.Open(t, 1, 1, func(c *core.Config) { c.LoginRequired = true })
-		t.Cleanup(cluster.Close)
-		must(0, cluster.Serve(t.Context()))
-		s := &site{t: t, node: cluster.Node(0)}
-		for s.node.FeatureLevels(t.Context()).Cluster != core.FeatureLevel {
-			time.Sleep(100 * time.Millisecond)
-		}
-		admin := sdk.NewReopeningCaller(s.node, sdk.Login{Identities: []sdk.Identity{sdk.Super}})
+		s := &site{t: t, server: clienttest.StartSecured(t)}
+		admin := sdk.NewReopeningCaller(s.server.Host(), sdk.Login{Identities: []sdk.Identity{sdk.Super}})
 		t.Cleanup(admin.Close)
 		s.start()
 		s.admin, s.shop, s.bank = sdk.NewNodes(admin), s.addTeam("shop"), s.addTeam("bank")
@@ -53,15 +45,13 @@ func simulate(t *testing.T, story func(s *site)) {
 }
 
 func (s *site) start() {
-	grant := must(plugins.ParseGrant([]string{"keys:/consul", "leases", "as:frontend:kv"}))
+	host := s.server.FrontendHost(s.t, "kv", "keys:/consul", "leases", "as:frontend:kv")
 	ctx, cancel := context.WithCancel(s.t.Context())
 	s.front, s.cancel = &frontend{Root: "/consul"}, cancel
-	s.t.Cleanup(must(s.front.start(ctx, must(plugins.Spec{Name: "kv", Grant: grant}.Host(s.t.Context(), s.node)))))
+	s.t.Cleanup(must(s.front.start(ctx, host)))
 }
 
-func (s *site) manage(request access.Request) {
-	must(s.node.Access(s.t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, request))
-}
+func (s *site) manage(request access.Request) { s.server.Manage(s.t, request) }
 
 func (s *site) addTeam(name string) client {
 	token, hash := access.NewToken()

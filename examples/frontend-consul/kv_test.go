@@ -114,7 +114,7 @@ func TestWaitPrettyAndTheLeader(t *testing.T) {
 		s.shop.expect("GET kv/shop/?keys&pretty", "200 [\n    \"shop/a\"\n]")
 		s.shop.expect("GET kv/shop/a?raw&pretty", "200 green")
 		s.shop.expect("DELETE kv/shop/a?wait=5000ms", "200 true")
-		leader := must(s.node.Status(t.Context())).Members[0].Addr
+		leader := must(s.server.Host().Status(t.Context())).Members[0].Addr
 		client{site: s}.expect("GET status/leader", `200 "`+leader+`"`)
 	})
 }

@@ -24,7 +24,7 @@ func (c *call) logIn() (err error) {
 
 // do runs an operation with the client's rights.
 func (c *call) do(op sdk.Op) (sdk.Result, error) {
-	return c.callers.get(c.host.Host, c.login).Do(c.ctx, op)
+	return c.callers.get(c.host, c.login).Do(c.ctx, op)
 }
 
 // callers keeps one Grove session for each login and address. Locks do not depend on these sessions.

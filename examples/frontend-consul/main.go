@@ -19,7 +19,7 @@ type frontend struct {
 	plugin.Listener `json:"-"`
 	plugin.Watchdog `json:"-"`
 
-	host    sdk.CompleteHost
+	host    sdk.Host
 	running context.Context // ends when the frontend must stop
 	own     sdk.Nodes       // the frontend's own session
 	records string          // the parent of the records of Consul sessions
@@ -61,7 +61,7 @@ func (f *frontend) start(ctx context.Context, host sdk.Host) (stop func(), err e
 	own := sdk.NewReopeningCaller(host, sdk.Login{Identities: []sdk.Identity{self}})
 	f.own, f.records = sdk.NewNodes(own), sdk.FrontendsRoot+"/"+self.ID+"/sessions"
 	ctx, cancel := context.WithCancel(ctx)
-	f.host, f.running, f.budget = sdk.Complete(host), ctx, budget.New(maxMemory)
+	f.host, f.running, f.budget = host, ctx, budget.New(maxMemory)
 	f.callers.open = map[string]*sharedCaller{}
 
 	var background sync.WaitGroup

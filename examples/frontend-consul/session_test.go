@@ -60,13 +60,13 @@ func TestEndOfASessionFreesItsLockAfterTheDelay(t *testing.T) {
 
 // overtakingHost calls a function between a read of keys and its reply.
 type overtakingHost struct {
-	sdk.CompleteHost
+	sdk.Host
 	overtake func()
 }
 
 func (h *overtakingHost) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyRoot, r sdk.KeyRequest) (sdk.KeyStepResult, error) {
 	defer h.overtake()
-	return h.CompleteHost.GetKeys(ctx, who, root, r)
+	return h.Host.GetKeys(ctx, who, root, r)
 }
 
 func TestWriteNoticesAChangeAfterItsRead(t *testing.T) {
@@ -75,7 +75,7 @@ func TestWriteNoticesAChangeAfterItsRead(t *testing.T) {
 		first, second := c.session(`{"LockDelay":"0s"}`), c.session("")
 		overtakeWith := func(request string) {
 			host := s.front.host
-			s.front.host = sdk.Complete(&overtakingHost{host, func() { s.front.host = host; c.expect(request, yes) }})
+			s.front.host = &overtakingHost{host, func() { s.front.host = host; c.expect(request, yes) }}
 		}
 		overtakeWith("PUT kv/shop/lock?acquire=" + first)
 		c.expect("PUT kv/shop/lock?acquire="+second, no)

@@ -10,7 +10,7 @@ import (
 
 // fakeTree is a host with a flat tree: enough for GET, SET, DEL and WATCH.
 type fakeTree struct {
-	sdk.Host
+	sdk.UnimplementedHost
 
 	mu       sync.Mutex // guards what follows
 	nodes    map[string][]byte

@@ -5,25 +5,20 @@ import (
 	"io"
 	"testing"
 
-	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/clienttest"
 )
 
 func TestLoginOpensASpaceUntilItIsRevoked(t *testing.T) {
-	node := openCore(t)
-	manage := func(request access.Request) {
-		if _, err := node.Access(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, request); err != nil {
-			t.Fatal(err)
-		}
-	}
+	server := clienttest.Start(t)
+	manage := func(request access.Request) { server.Manage(t, request) }
 	password, _ := access.HashPassword("ann", "secret", false)
 	token, hash := access.NewToken()
 	manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/team"})
 	manage(access.Request{Do: access.AddAccount, Name: "ann", Password: password, Roles: []string{"team.owner"}})
 	manage(access.Request{Do: access.AddToken, Name: "ann", TokenHash: hash})
-	grant, _ := plugins.ParseGrant([]string{"read", "write", "feed"})
-	address := start(t, plugins.Limit(node, grant))
+	address := start(t, server.FrontendHost(t, "redis", "read", "write", "feed"))
 
 	ann, listener, stranger := dial(t, address), dial(t, address), dial(t, address)
 	subscribed := [2]string{"PSUBSCRIBE *", `["psubscribe" "*" 1]`}
@@ -31,7 +26,8 @@ func TestLoginOpensASpaceUntilItIsRevoked(t *testing.T) {
 	listener.conversation([][2]string{subscribed, {"PUNSUBSCRIBE", `["punsubscribe" "*" 0]`}, {"AUTH " + token, "OK"}, subscribed})
 	ann.conversation([][2]string{
 		{"AUTH ann guess", "-WRONGPASS invalid username-password pair or user is disabled."},
-		{"GET team/a", "-NOPERM team/a: not authorized: read on /team/a needs a role, and the user has not logged in to an account"},
+		{"GET team/a", "-NOPERM team/a: not authorized: read on /team/a needs a role, and the user has not logged in to an account; " +
+			"log the client in, and open its session with the identities of that login"},
 		{"AUTH ann secret", "OK"}, {"SET team/a 1", "OK"}, {"SET open 1 EX 100000", "OK"},
 	})
 	for p, key := range map[*person]string{listener: "team/a", stranger: "open"} {
@@ -52,18 +48,12 @@ func TestLoginOpensASpaceUntilItIsRevoked(t *testing.T) {
 }
 
 func TestSubscriberIsDisconnectedWhenKeysAreHiddenOrRevealed(t *testing.T) {
-	node := openCore(t)
-	manage := func(request access.Request) {
-		_, err := node.Access(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, request)
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	server := clienttest.Start(t)
+	manage := func(request access.Request) { server.Manage(t, request) }
 	token, hash := access.NewToken()
 	manage(access.Request{Do: access.AddAccount, Name: "ann"})
 	manage(access.Request{Do: access.AddToken, Name: "ann", TokenHash: hash})
-	grant, _ := plugins.ParseGrant([]string{"read", "write", "feed"})
-	address := start(t, plugins.Limit(node, grant))
+	address := start(t, server.FrontendHost(t, "redis", "read", "write", "feed"))
 	give := access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"team.owner"}}
 	for i, change := range []access.Request{
 		{Do: access.AddSpace, Name: "team", Path: "/team"},
@@ -82,7 +72,7 @@ func TestSubscriberIsDisconnectedWhenKeysAreHiddenOrRevealed(t *testing.T) {
 
 // closingHost reports the end of each feed of a client.
 type closingHost struct {
-	sdk.CompleteHost
+	sdk.Host
 	closed chan struct{}
 }
 
@@ -92,7 +82,7 @@ type closingFeed struct {
 }
 
 func (h closingHost) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
-	feed, err := h.CompleteHost.FollowAs(ctx, who, want)
+	feed, err := h.Host.FollowAs(ctx, who, want)
 	return closingFeed{feed, h.closed}, err
 }
 
@@ -102,14 +92,9 @@ func (f closingFeed) Close() error {
 }
 
 func TestFormerSubscriberOutlastsAChangeOfRights(t *testing.T) {
-	node := openCore(t)
-	addSpace := func(name string) {
-		request := access.Request{Do: access.AddSpace, Name: name, Path: "/" + name}
-		if _, err := node.Access(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, request); err != nil {
-			t.Fatal(err)
-		}
-	}
-	host := closingHost{sdk.Complete(node), make(chan struct{}, 2)}
+	server := clienttest.Start(t)
+	addSpace := func(name string) { server.Manage(t, access.Request{Do: access.AddSpace, Name: name, Path: "/" + name}) }
+	host := closingHost{server.Host(), make(chan struct{}, 2)}
 	ann := dial(t, start(t, host))
 	subscribe := [2]string{"PSUBSCRIBE *", `["psubscribe" "*" 1]`}
 	ann.conversation([][2]string{subscribe, {"PUNSUBSCRIBE *", `["punsubscribe" "*" 0]`}})

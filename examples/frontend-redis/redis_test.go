@@ -12,12 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	redis "github.com/grove-coordination/grove/examples/frontend-redis"
-	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/clienttest"
 )
 
 // ownersToken is a token of ann, who owns the space /team of a secured core.
@@ -26,51 +24,22 @@ var ownersToken, ownersTokenHash = access.NewToken()
 // serve runs the frontend for the space of a secured core, with these grants, and returns its address.
 func serve(t *testing.T, grants ...string) string {
 	t.Helper()
-	grant, err := plugins.ParseGrant(grants)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return startAt(t, plugins.Limit(openSecuredCore(t), grant), "/team")
+	return startAt(t, startSecured(t).FrontendHost(t, "redis", grants...), "/team")
 }
 
-// openSecuredCore opens a core that serves no client without a login, and has the space of ann.
-func openSecuredCore(t *testing.T) *core.Node {
+// startSecured starts a server that serves no client without a login, and has the space of ann.
+func startSecured(t *testing.T) *clienttest.Server {
 	t.Helper()
-	node := openCoreWith(t, true)
-	for _, request := range []access.Request{
-		{Do: access.AddSpace, Name: "team", Path: "/team"},
-		{Do: access.AddAccount, Name: "ann", Roles: []string{"team.owner"}},
-		{Do: access.AddToken, Name: "ann", TokenHash: ownersTokenHash},
-	} {
-		if _, err := node.Access(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, request); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return node
+	server := clienttest.StartSecured(t)
+	server.Manage(t,
+		access.Request{Do: access.AddSpace, Name: "team", Path: "/team"},
+		access.Request{Do: access.AddAccount, Name: "ann", Roles: []string{"team.owner"}},
+		access.Request{Do: access.AddToken, Name: "ann", TokenHash: ownersTokenHash})
+	return server
 }
 
 // openCore opens a core that serves everybody.
-func openCore(t *testing.T) *core.Node { return openCoreWith(t, false) }
-
-// openCoreWith opens a core of its own for the test, and waits until it serves.
-func openCoreWith(t *testing.T, loginRequired bool) *core.Node {
-	t.Helper()
-	peer, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	node, err := core.Open(core.Config{
-		ID: "n1", Dir: t.TempDir(), PeerListener: peer, Disk: disktest.New(), SegmentSize: 1 << 20, MinTimeout: time.Minute, MaxTimeout: time.Hour,
-		LoginRequired: loginRequired,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = node.Close() })
-	await(t, func() bool { status, err := node.Status(t.Context()); return err == nil && status.Serving })
-	await(t, func() bool { return node.FeatureLevels(t.Context()).Cluster == core.FeatureLevel })
-	return node
-}
+func openCore(t *testing.T) sdk.Host { return clienttest.Start(t).Host() }
 
 func start(t *testing.T, host sdk.Host) string { return startAt(t, host, "/") }
 
@@ -424,12 +393,16 @@ func TestSubscriptions(t *testing.T) {
 
 func TestGrants(t *testing.T) {
 	p := logIn(t, serve(t, "read:/team/open/**", "write:/team/open/**"))
+	lacks := func(grant string) string {
+		return "not authorized: the frontend lacks the grant " + grant + "; add it to the frontend's entry in the server's configuration"
+	}
 	p.conversation([][2]string{
-		{"SET open/a 1", "OK"}, {"GET open/a", `"1"`}, {"GET closed", "-NOPERM closed: not authorized"},
-		{"SET closed 1", "-NOPERM closed: not authorized"}, {"KEYS *", "[]"}, // the root may not be looked at
-		{"EXPIRE open/a 5", "-NOPERM transaction: not authorized"},
-		{"SUBSCRIBE __keyspace@0__:a", "-ERR feed is not granted to this plugin: not authorized"},
-		{"MULTI", "OK"}, {"GET open/a", "QUEUED"}, {"GET closed", "QUEUED"}, {"EXEC", `["1" -NOPERM closed: not authorized]`},
+		{"SET open/a 1", "OK"}, {"GET open/a", `"1"`}, {"GET closed", "-NOPERM closed: " + lacks("read:/team/closed")},
+		{"SET closed 1", "-NOPERM closed: " + lacks("write:/team/closed")}, {"KEYS *", "[]"}, // the root may not be looked at
+		{"EXPIRE open/a 5", "-NOPERM transaction: " + lacks("leases")},
+		{"SUBSCRIBE __keyspace@0__:a", "-ERR " + lacks("feed:/PATH/**")},
+		{"MULTI", "OK"}, {"GET open/a", "QUEUED"}, {"GET closed", "QUEUED"},
+		{"EXEC", `["1" -NOPERM closed: ` + lacks("read:/team/closed") + "]"},
 	})
 }
 
@@ -452,7 +425,7 @@ func TestNoise(t *testing.T) {
 }
 
 func TestRefusalHasTheReasonOfTheRule(t *testing.T) {
-	node := openSecuredCore(t)
+	node := startSecured(t).Host()
 	who, err := node.LogIn(t.Context(), sdk.Credentials{Secret: ownersToken})
 	if err != nil {
 		t.Fatal(err)

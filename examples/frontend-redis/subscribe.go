@@ -95,7 +95,7 @@ func (c *client) follow(ctx context.Context) error {
 	if _, err := sdk.ParseGlob(pattern); err == nil { // not every path is valid in a pattern
 		want.Paths = []string{pattern}
 	}
-	feed, err := sdk.Complete(c.host).FollowAs(ctx, c.who, want)
+	feed, err := c.host.FollowAs(ctx, c.who, want)
 	if err != nil {
 		return refusal("ERR " + err.Error())
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// Clusters have stored these secrets, so the expected values come from the code of release 0.9.0.
+// Clusters have stored these secrets, so the expected values must never change.
 func TestAPasswordKeepsItsSASLSecret(t *testing.T) {
 	for _, test := range []struct{ user, password, want string }{
 		{"ann", "secret", "ef00c9e3a0e98198a38286ba642dd244"},

@@ -6,4 +6,6 @@
 //	server := clienttest.Start(t)
 //	c, err := client.Dial(ctx, server.Config("a"))
 //	server.Cut("a") // the session of c expires
+//
+// A test of a frontend gets its host from [Server.FrontendHost].
 package clienttest

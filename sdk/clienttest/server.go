@@ -12,6 +12,8 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -32,6 +34,7 @@ type Server struct {
 	stop    context.CancelFunc
 	served  chan error // the result of the frontend
 	dir     string
+	secured bool
 
 	mu    sync.Mutex // guards hosts
 	hosts map[string]*host
@@ -40,7 +43,18 @@ type Server struct {
 // Start starts a server that ends with the test. The test closes its clients before.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	s, err := Open()
+	return start(t, false, nil)
+}
+
+// StartSecured works like Start. The server refuses clients that have not logged in; see [Server.Manage].
+func StartSecured(t testing.TB) *Server {
+	t.Helper()
+	return start(t, true, nil)
+}
+
+func start(t testing.TB, secured bool, backup *disk.Backup) *Server {
+	t.Helper()
+	s, err := open(secured, backup)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,16 +67,25 @@ func Start(t testing.TB) *Server {
 }
 
 // Open starts a server. The caller closes it.
-func Open() (*Server, error) {
+func Open() (*Server, error) { return open(false, nil) }
+
+// open starts a server with the data of a backup, or with nil an empty server.
+func open(secured bool, backup *disk.Backup) (*Server, error) {
 	dir, err := os.MkdirTemp(memoryFolder(), "grove-clienttest-")
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{network: simnet.New(1), dir: dir, served: make(chan error, 1), hosts: map[string]*host{}}
-	s.node, err = core.Open(core.Config{
+	s := &Server{network: simnet.New(1), dir: dir, secured: secured, served: make(chan error, 1), hosts: map[string]*host{}}
+	config := core.Config{
 		ID: "n1", Dir: dir, PeerListener: s.network.Listen(peerHost), SegmentSize: segment, MinFree: 1, Logger: slog.New(slog.DiscardHandler),
-		MinTimeout: time.Second, Tick: 100 * time.Millisecond, Sweep: time.Second,
-	})
+		MinTimeout: time.Second, Tick: 100 * time.Millisecond, Sweep: time.Second, LoginRequired: secured,
+	}
+	if backup != nil {
+		err = disk.Create(dir, []cluster.Member{{ID: config.ID, Addr: config.PeerListener.Addr().String()}}, *backup)
+	}
+	if err == nil {
+		s.node, err = core.Open(config)
+	}
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}

@@ -74,7 +74,7 @@ func TestEachKitWarnsFillsAndReadsParamsAndTheTreeAfter(t *testing.T) {
 	}
 }
 
-// A validator that is compiled again with a newer kit must still load on release 0.3.0.
+// A validator that is compiled again with a newer kit must still load on a server that lacks the newer imports.
 func TestAKitImportsOnlyWhatItsValidatorCalls(t *testing.T) {
 	everyProbe(t, func(t *testing.T, code []byte) {
 		v := load(t, newEngine(t), code, nil).(*wasm.Validator)

@@ -23,19 +23,18 @@ var errACL = errors.New("an ACL has changed, which may hide or reveal nodes")
 // Host returns the source for a frontend's own copy, which ignores ACLs and spaces. Never pass that on to clients. The
 // frontend needs the grant feed for the subtree. Each update after the first is one transaction.
 func Host(host sdk.Host) Source {
-	return reader{snapshot: sdk.Complete(host).Snapshot, follow: host.Follow, status: host.Status}.send
+	return reader{snapshot: host.Snapshot, follow: host.Follow, status: host.Status}.send
 }
 
 // HostAs works like [Host], and leaves out the nodes that a client with these identities may not read. The change of an
 // ACL, space or role that concerns the subtree starts the copy again. The frontend needs the grant feed here too.
 func HostAs(host sdk.Host, who []sdk.Identity) Source {
-	complete := sdk.Complete(host)
 	source := reader{
 		snapshot: func(ctx context.Context, root string) (sdk.Snapshot, error) {
-			return complete.SnapshotAs(ctx, who, root)
+			return host.SnapshotAs(ctx, who, root)
 		},
 		follow: func(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-			return complete.FollowAs(ctx, who, want)
+			return host.FollowAs(ctx, who, want)
 		},
 		status:   host.Status,
 		obeysACL: true,

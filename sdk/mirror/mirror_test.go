@@ -365,7 +365,7 @@ type noQuorum struct {
 }
 
 func (h noQuorum) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
-	return sdk.Complete(h.member).Snapshot(ctx, path)
+	return h.member.Snapshot(ctx, path)
 }
 
 func TestCopyThatStartsInAnOutageIsUnconfirmed(t *testing.T) {

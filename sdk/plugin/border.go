@@ -18,7 +18,7 @@ const gateName = "plugin"
 // border is the host's end of an Attach stream: it does with the core what the plugin asks for.
 type border struct {
 	link    *link
-	host    sdk.CompleteHost
+	host    sdk.Host
 	ready   func(where, whyNot string)
 	traffic *traffic
 	abort   func(why error) // ends the stream
@@ -31,7 +31,7 @@ type border struct {
 	mu                sync.Mutex // guards what follows
 	open              map[uint64]*served
 	last              uint64 // id begun
-	logins, loginCost int    // the ids in open that are calls of sdk.Authenticator, and their cost
+	logins, loginCost int    // the ids in open that are logins or requests for rights, and their cost
 }
 
 // served is one session, feed or request of the plugin.
@@ -41,18 +41,18 @@ type served struct {
 	down *window // what may be sent to the plugin
 	up   *inbox  // what the plugin submits
 
-	loginCost int // of a call of sdk.Authenticator; otherwise 0
+	loginCost int // of a login or a request for rights; otherwise 0
 
 	unused unused   // of a feed
 	unsent sdk.Hold // of a session: the messages that have left the core, and wait for the window
 
-	result *budget.Reservation // of a call of sdk.KeyReader
+	result *budget.Reservation // of a read of keys
 }
 
 func newBorder(p packets, host sdk.Host, t *traffic, ready func(where, whyNot string)) *border {
 	l := newLink(p)
 	l.received, l.sent = &t.received, &t.sent
-	return &border{link: l, host: sdk.Complete(host), ready: ready, traffic: t, abort: l.close, open: make(map[uint64]*served)}
+	return &border{link: l, host: host, ready: ready, traffic: t, abort: l.close, open: make(map[uint64]*served)}
 }
 
 // run serves the plugin until the stream ends, and returns once everything the plugin had opened is closed. The
@@ -154,7 +154,7 @@ func (b *border) begin(ctx context.Context, id uint64, size uint32, serve func(c
 	return b.start(ctx, &served{id: id, down: newWindow(int(min(max(size, 1), maxWindow))), up: newInbox()}, serve)
 }
 
-// answer begins a call of sdk.Authenticator or sdk.Maintainer, which has one frame as its answer.
+// answer begins a login, a request for rights or a Maintain, which has one frame as its answer.
 func (b *border) answer(ctx context.Context, d delivery, ask func(context.Context) (*pluginpb.Frame, error)) error {
 	s := &served{id: d.id, down: newWindow(1), up: newInbox(), loginCost: loginOverhead + d.cost}
 	return b.start(ctx, s, func(ctx context.Context, s *served) error {
@@ -230,13 +230,12 @@ func (b *border) status(ctx context.Context, s *served) error {
 		return err
 	}
 	answer := status(now)
-	answer.HasKeyRequests = true
-	answer.HasLogins, answer.HasKeys = true, true
+	answer.HasLogins, answer.HasKeys, answer.HasKeyRequests = true, true, true // a plugin may ask before it sends those frames
 	return b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: answer}})
 }
 
 func (b *border) outage(ctx context.Context, s *served, known sdk.Outage) error {
-	now, err := sdk.AwaitOutage(ctx, b.host, known)
+	now, err := b.host.AwaitOutage(ctx, known)
 	if err != nil {
 		return err
 	}
@@ -386,7 +385,7 @@ func encodeChanges(id uint64, list []sdk.Change) ([]byte, error) {
 	return encode(&pluginpb.Frame{Id: id, Body: &pluginpb.Frame_Changes{Changes: &pluginpb.Changes{Changes: each(list, change)}}})
 }
 
-func answerLogIn(ctx context.Context, host sdk.CompleteHost, request *pluginpb.LogIn) (*pluginpb.Frame, error) {
+func answerLogIn(ctx context.Context, host sdk.Host, request *pluginpb.LogIn) (*pluginpb.Frame, error) {
 	who, err := host.LogIn(ctx, sdk.Credentials{
 		User: string(request.GetUser()), Secret: string(request.GetSecret()), Frontend: gateName,
 		Address: string(request.GetAddress()), AccountsOnly: request.GetAccountsOnly(), Keys: sdk.KeyRoot(request.GetKeys()),
@@ -395,7 +394,7 @@ func answerLogIn(ctx context.Context, host sdk.CompleteHost, request *pluginpb.L
 	return &pluginpb.Frame{Body: &pluginpb.Frame_LoggedIn{LoggedIn: &pluginpb.LoggedIn{Identities: each(who, identity)}}}, err
 }
 
-func answerRights(ctx context.Context, host sdk.CompleteHost, request *pluginpb.AwaitRights) (*pluginpb.Frame, error) {
+func answerRights(ctx context.Context, host sdk.Host, request *pluginpb.AwaitRights) (*pluginpb.Frame, error) {
 	rights, err := host.AwaitRights(ctx, each(request.GetIdentities(), identityOf), request.GetKnown())
 	subtrees := each(rights.Subtrees, func(s sdk.SubtreePerm) *pluginpb.SubtreePerm {
 		return &pluginpb.SubtreePerm{Path: []byte(s.Path), Perms: int32(s.Perms)}
@@ -410,7 +409,7 @@ func answerRights(ctx context.Context, host sdk.CompleteHost, request *pluginpb.
 	return &pluginpb.Frame{Body: &pluginpb.Frame_Rights{Rights: answer}}, err
 }
 
-func answerStreams(ctx context.Context, host sdk.CompleteHost, request *pluginpb.Maintain) (*pluginpb.AccountStreams, error) {
+func answerStreams(ctx context.Context, host sdk.Host, request *pluginpb.Maintain) (*pluginpb.AccountStreams, error) {
 	all, err := host.AwaitStreams(ctx, request.GetKnown())
 	list := each(all.List, func(s sdk.Stream) *pluginpb.AccountStream {
 		return &pluginpb.AccountStream{Id: s.ID, Account: []byte(s.Account), Reader: each(s.Reader, identity), Widened: s.Widened, Demoted: s.Demoted}
@@ -421,7 +420,7 @@ func answerStreams(ctx context.Context, host sdk.CompleteHost, request *pluginpb
 	return &pluginpb.AccountStreams{Version: all.Version, Zxid: all.Zxid, List: list, Former: former}, err
 }
 
-func answerStreamOf(ctx context.Context, host sdk.CompleteHost, request *pluginpb.Maintain) (*pluginpb.LoginStream, error) {
+func answerStreamOf(ctx context.Context, host sdk.Host, request *pluginpb.Maintain) (*pluginpb.LoginStream, error) {
 	s, err := host.StreamOf(ctx, each(request.GetOperator(), identityOf), request.GetAdd())
 	raw := func(path string) []byte { return []byte(path) }
 	return &pluginpb.LoginStream{Id: s.ID, OnDemand: s.OnDemand, Visible: s.Visible, Paths: each(s.Paths, raw), Lacks: each(s.Lacks, raw)}, err

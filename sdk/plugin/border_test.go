@@ -353,7 +353,7 @@ func TestSessionsGiveCreditInPortions(t *testing.T) {
 
 // askedCore is a host that reports what a reader has asked for, and refuses it.
 type askedCore struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	asked chan sdk.Following
 }
 
@@ -382,7 +382,7 @@ func TestFollowingReachesTheCore(t *testing.T) {
 
 // identityCore is a host that reports for whom a feed or a snapshot is asked, and refuses it.
 type identityCore struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	asked chan []sdk.Identity
 }
 
@@ -401,10 +401,9 @@ func TestIdentitiesReachTheCore(t *testing.T) {
 	core := identityCore{asked: make(chan []sdk.Identity, 2)}
 	host, cut := connect(t, core)
 	defer func() { _ = cut() }()
-	reader := sdk.Host(host).(sdk.IdentityReader)
 	for _, who := range [][]sdk.Identity{nil, {{Scheme: "digest", ID: "ann:hash"}}} {
-		_, feedErr := reader.FollowAs(t.Context(), who, sdk.Following{})
-		_, snapshotErr := reader.SnapshotAs(t.Context(), who, "/")
+		_, feedErr := host.FollowAs(t.Context(), who, sdk.Following{})
+		_, snapshotErr := host.SnapshotAs(t.Context(), who, "/")
 		if !errors.Is(feedErr, sdk.ErrNotServing) || !errors.Is(snapshotErr, sdk.ErrNotServing) {
 			t.Fatal(feedErr, snapshotErr)
 		}
@@ -414,8 +413,8 @@ func TestIdentitiesReachTheCore(t *testing.T) {
 	}
 	plain, cutPlain := connect(t, askedCore{})
 	defer func() { _ = cutPlain() }()
-	if _, err := sdk.Host(plain).(sdk.IdentityReader).FollowAs(t.Context(), nil, sdk.Following{}); !errors.Is(err, sdk.CodeUnimplemented) {
-		t.Errorf("a core without the interface: %v", err)
+	if _, err := plain.FollowAs(t.Context(), nil, sdk.Following{}); !errors.Is(err, sdk.CodeUnimplemented) {
+		t.Errorf("a core without the method: %v", err)
 	}
 }
 
@@ -462,25 +461,6 @@ func TestChangedRightsReachThePlugin(t *testing.T) {
 	if gap, ok := errors.AsType[*sdk.CompactedError](err); !ok || gap.Floor != 9 || !errors.Is(err, sdk.ErrRightsChanged) {
 		t.Errorf("the feed ends with %v", err)
 	}
-}
-
-func TestFeedFailsIfTheServerIgnoresRightsAfter(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		host := newRemote(t.Context(), newLink(nil))
-		failed := make(chan error, 1)
-		go func() {
-			_, err := host.FollowAs(t.Context(), nil, sdk.Following{RightsAfter: new(int64)})
-			failed <- err
-		}()
-		synctest.Wait()
-		answer := &pluginpb.Frame{Id: 1, Body: &pluginpb.Frame_Followed{Followed: &pluginpb.Followed{ForReader: true}}}
-		if err := host.handle(delivery{id: 1, frame: answer}); err != nil {
-			t.Fatal(err)
-		}
-		if err := <-failed; !errors.Is(err, sdk.CodeUnimplemented) {
-			t.Errorf("FollowAs returns %v", err)
-		}
-	})
 }
 
 func TestSnapshotCrossesToItsEnd(t *testing.T) {
@@ -609,19 +589,6 @@ func TestManyClientsAwaitTheirRights(t *testing.T) {
 	})
 }
 
-func TestOlderServerGivesAClearError(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		host := newRemote(t.Context(), newLink(nil))
-		var err error
-		go func() { _, err = host.LogIn(t.Context(), sdk.Credentials{User: "alice", AccountsOnly: true}) }()
-		synctest.Wait()
-		_ = host.handle(delivery{id: 1, frame: &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: &pluginpb.Status{Serving: true}}}})
-		if synctest.Wait(); !errors.Is(err, errOldServer) || !errors.Is(err, sdk.ErrNoAccount) {
-			t.Error(err)
-		}
-	})
-}
-
 // gatedCore is a fakeCore with a budget of 8 MiB.
 type gatedCore struct {
 	fakeCore
@@ -727,7 +694,7 @@ func TestARefusalForSizeCrossesTheBorder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core := newGatedCore(t)
 		host, _ := connect(t, core)
-		refusal := sdk.Admit(host, "", "", nil).RefuseLarge([]sdk.Identity{{Scheme: "sasl", ID: "ann"}}, &sdk.Op{Kind: sdk.OpSetData, Path: "/a"})
+		refusal := host.Admit("", "", nil).RefuseLarge([]sdk.Identity{{Scheme: "sasl", ID: "ann"}}, &sdk.Op{Kind: sdk.OpSetData, Path: "/a"})
 		if got := <-core.refused; got != "ann setData /a" || refusal.Reason != sdk.ReasonTooLarge {
 			t.Errorf("the gate is told %q, and the frontend %v", got, refusal)
 		}

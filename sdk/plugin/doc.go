@@ -41,7 +41,7 @@
 //
 // # The gate
 //
-// Each session is a client of the server's [sdk.Gate], which is charged with the operations that wait at the border and the
+// Each session is a client of the server's gate, which is charged with the operations that wait at the border and the
 // messages that wait for the window. The process is one more client, charged with a frame that has partly arrived. When the
 // gate gives a session up, that session ends; when it gives the process up, the stream ends.
 //

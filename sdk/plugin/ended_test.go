@@ -1,21 +1,31 @@
 //go:build !wasip1
 
-package plugin
+package plugin_test
 
 import (
 	"context"
 	"errors"
+	"io"
+	"sync"
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/clienttest"
+	"github.com/grove-coordination/grove/sdk/plugin"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 func TestACallerSendsNoWriteWhoseContextHasEnded(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		near := clienttest.Start(t).Host()
-		far, _ := connect(t, near)
+		requests, toServer := io.Pipe()
+		replies, toPlugin := io.Pipe()
+		var serving sync.WaitGroup
+		serving.Go(func() { _ = plugin.ServeHost(t.Context(), requests, toPlugin, near) }) // a call shows its error
+		defer serving.Wait()
+		defer toPlugin.Close()
+		defer toServer.Close()
+		far := plugin.ConnectHost(replies, toServer)
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
 		for _, host := range []sdk.Host{near, far} {

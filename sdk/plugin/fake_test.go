@@ -21,6 +21,7 @@ var quiet = slog.New(slog.DiscardHandler)
 
 // fakeCore is a host whose sessions answer every operation with its own path and data, and whose feed is a list.
 type fakeCore struct {
+	sdk.UnimplementedHost
 	feedFrom func(from int64) (sdk.Feed, error)
 	opened   func(sdk.Login) error // nil admits all
 	hold     chan struct{}         // when not nil, Submit waits until it is closed
@@ -30,11 +31,6 @@ type fakeCore struct {
 	taken    atomic.Int64 // messages and transactions given out
 	got      atomic.Int64 // operations submitted
 }
-
-var (
-	_ sdk.Host        = (*fakeCore)(nil)
-	_ sdk.Snapshotter = (*fakeCore)(nil)
-)
 
 func (c *fakeCore) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
 	if c.opened != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -12,15 +11,9 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
-var errNoKeys = fmt.Errorf("the server cannot read keys or sync for a plugin; it needs a release after 0.3.0: %w", sdk.CodeUnimplemented)
-
-var errNoGetKeys = fmt.Errorf("the server cannot read keys for a client; it needs a release after 0.6.0: %w", sdk.CodeUnimplemented)
-
-// remoteKeys is the plugin's end of sdk.KeyReader, sdk.KeyGetter and sdk.Syncer.
+// remoteKeys is the plugin's end of Sync and of the reads of keys.
 type remoteKeys struct {
-	remote    *remote
-	supported atomic.Bool // the server has said that it answers
-	gets      atomic.Bool // and that it answers GetKeys
+	remote *remote
 	// Each open call has a token in one of these. A sync may wait for a leader, and must not hold up the reads.
 	reads, syncs, waits chan struct{}
 }
@@ -31,7 +24,7 @@ func newRemoteKeys(r *remote) *remoteKeys {
 	}
 }
 
-// ReadKeys implements sdk.KeyReader.
+// ReadKeys implements sdk.Host.
 func (k *remoteKeys) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
 	request := &pluginpb.ReadKeys{Root: []byte(root), Revision: revision, Txn: keyTxn(txn), Window: feedWindow}
 	var keys []sdk.Key
@@ -40,7 +33,7 @@ func (k *remoteKeys) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision in
 	return keyResultOf(result, &keys), err
 }
 
-// GetKeys implements sdk.KeyGetter.
+// GetKeys implements sdk.Host.
 func (k *remoteKeys) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyRoot, want sdk.KeyRequest) (none sdk.KeyStepResult, _ error) {
 	open := k.syncs
 	if want.After > 0 && want.Wait > 0 {
@@ -64,7 +57,7 @@ func (k *remoteKeys) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.K
 	return keyResultOf(result, &keys).Steps[0], nil
 }
 
-// KeyEvents implements sdk.KeyReader.
+// KeyEvents implements sdk.Host.
 func (k *remoteKeys) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
 	request := &pluginpb.ReadKeyEvents{Root: []byte(root), Span: keySpan(span), From: from, Window: feedWindow}
 	var events []sdk.KeyEvent
@@ -76,14 +69,20 @@ func (k *remoteKeys) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.K
 	return sdk.KeyEvents{Events: events, Revision: result.Revision, Zxid: result.Zxid}, nil
 }
 
-// KeyStatus implements sdk.KeyReader.
+// KeyEventPage implements sdk.Host. The protocol carries only whole revisions.
+func (k *remoteKeys) KeyEventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, _ int64) (sdk.KeyEventPage, error) {
+	events, err := k.KeyEvents(ctx, root, span, from)
+	return sdk.KeyEventPage{KeyEvents: events}, err
+}
+
+// KeyStatus implements sdk.Host.
 func (k *remoteKeys) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	request := &pluginpb.Frame_KeyStatusRequest{KeyStatusRequest: &pluginpb.KeyStatusRequest{Root: []byte(root)}}
 	now, err := askKeys(ctx, k, k.reads, &pluginpb.Frame{Body: request}, nil, (*pluginpb.Frame).GetKeyStatus)
 	return keyStatusOf(now), err
 }
 
-// Sync implements sdk.Syncer.
+// Sync implements sdk.Host.
 func (k *remoteKeys) Sync(ctx context.Context) error {
 	_, err := askKeys(ctx, k, k.syncs, &pluginpb.Frame{Body: &pluginpb.Frame_Sync{Sync: new(pluginpb.Sync)}}, nil, (*pluginpb.Frame).GetSync)
 	return err
@@ -98,12 +97,6 @@ func askKeys[T any](ctx context.Context, k *remoteKeys, open chan struct{}, requ
 		defer func() { <-open }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
-	}
-	if err := k.checkServer(ctx); err != nil {
-		return nil, err
-	}
-	if request.GetKeyRequest() != nil && !k.gets.Load() {
-		return nil, errNoGetKeys
 	}
 	r := k.remote
 	c, err := r.begin(ctx, request)
@@ -131,23 +124,7 @@ func askKeys[T any](ctx context.Context, k *remoteKeys, open chan struct{}, requ
 	}
 }
 
-// checkServer returns an error if the server would ignore a request, so that its caller would wait for ever.
-func (k *remoteKeys) checkServer(ctx context.Context) error {
-	if k.supported.Load() {
-		return nil
-	}
-	now, err := k.remote.status(ctx)
-	if err == nil && !now.GetHasKeys() {
-		return errNoKeys
-	}
-	if err == nil {
-		k.gets.Store(now.GetHasKeyRequests())
-		k.supported.Store(true)
-	}
-	return err
-}
-
-// answerKeys begins a call of sdk.KeyReader. Its last frame is the one that ask returns. The call is a client of its
+// answerKeys begins a read of keys. Its last frame is the one that ask returns. The call is a client of its
 // own at the gate, so a result that the plugin does not read ends only that call.
 func (b *border) answerKeys(ctx context.Context, id uint64, window uint32, ask func(context.Context, *served) (*pluginpb.Frame, error)) error {
 	return b.begin(ctx, id, window, func(ctx context.Context, s *served) error {

@@ -131,37 +131,8 @@ func TestManySyncsWaitForALeader(t *testing.T) {
 	})
 }
 
-func TestOlderServerCannotReadKeys(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		host := newRemote(t.Context(), newLink(nil))
-		var err error
-		go func() { _, err = host.KeyStatus(t.Context(), "/r") }()
-		synctest.Wait()
-		_ = host.handle(delivery{id: 1, frame: &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: &pluginpb.Status{Serving: true}}}})
-		if synctest.Wait(); !errors.Is(err, errNoKeys) || !errors.Is(err, sdk.CodeUnimplemented) {
-			t.Error(err)
-		}
-	})
-}
-
-func TestServerWithoutGetKeysIsNotAsked(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		host := newRemote(t.Context(), newLink(nil))
-		var err error
-		go func() { _, err = host.GetKeys(t.Context(), nil, "/r", sdk.KeyRequest{}) }()
-		synctest.Wait()
-		_ = host.handle(delivery{id: 1, frame: &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: &pluginpb.Status{HasKeys: true}}}})
-		if synctest.Wait(); !errors.Is(err, errNoGetKeys) || !errors.Is(err, sdk.CodeUnimplemented) {
-			t.Error(err)
-		}
-	})
-}
-
 // meteredCore reserves more than one client's limit for each read of keys.
-type meteredCore struct {
-	*gatedCore
-	sdk.KeyReader
-}
+type meteredCore struct{ *gatedCore }
 
 func (meteredCore) ReadKeys(ctx context.Context, _ sdk.KeyRoot, _ int64, _ *sdk.KeyTxn) (*sdk.KeyResult, error) {
 	keys := slices.Repeat([]sdk.Key{{Data: make([]byte, frameGoal)}}, 8)
@@ -183,9 +154,9 @@ func TestAPluginWaitsForTheMemoryOfKeys(t *testing.T) {
 			return other.Hold().Reserve(t.Context(), sdk.ForWork, 9<<20)
 		}
 		began, first := time.Now(), occupy()
-		_, keys := sdk.Complete(host).ReadKeys(t.Context(), "/r", 0, new(sdk.KeyTxn))
+		_, keys := host.ReadKeys(t.Context(), "/r", 0, new(sdk.KeyTxn))
 		waited, second := time.Since(began), occupy()
-		_, events := sdk.Complete(host).KeyEvents(t.Context(), "/r", sdk.KeySpan{}, 1)
+		_, events := host.KeyEvents(t.Context(), "/r", sdk.KeySpan{}, 1)
 		err := errors.Join(first, keys, second, events)
 		if err != nil || waited != time.Second || time.Since(began) != 2*time.Second {
 			t.Errorf("the reads end after %v and %v: %v", waited, time.Since(began), err)

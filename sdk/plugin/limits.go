@@ -25,7 +25,7 @@ const (
 	maxLoginCost  = 64 << 20
 )
 
-// Beyond these numbers of open calls of sdk.KeyReader, and of sdk.Syncer, the next one waits in the plugin.
+// Beyond these numbers of open reads of keys, and of open syncs, the next one waits in the plugin.
 const (
 	maxKeyReads = 256
 	maxSyncs    = 1024

@@ -9,9 +9,9 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
-// This file has both ends of the frame Maintain, which carries sdk.Maintainer and any later capability with one answer.
+// This file has both ends of the frame Maintain, which carries the methods of sdk.Host that have no frame of their own.
 
-// Measure implements sdk.Maintainer.
+// Measure implements sdk.Host.
 func (r *remote) Measure(ctx context.Context) (sdk.Measures, error) {
 	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_MEASURE})
 	m := answer.GetMeasures()
@@ -25,7 +25,7 @@ func (r *remote) Measure(ctx context.Context) (sdk.Measures, error) {
 	}, err
 }
 
-// LeaseTTLs implements sdk.Maintainer.
+// LeaseTTLs implements sdk.Host.
 func (r *remote) LeaseTTLs(ctx context.Context) (map[int64]int64, error) {
 	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_LEASE_TTLS})
 	if err == nil && answer.LeaseTtls == nil {
@@ -34,19 +34,19 @@ func (r *remote) LeaseTTLs(ctx context.Context) (map[int64]int64, error) {
 	return answer.GetLeaseTtls(), err
 }
 
-// KeyUsers implements sdk.Maintainer.
+// KeyUsers implements sdk.Host.
 func (r *remote) KeyUsers(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity) ([][]byte, error) {
 	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_KEY_USERS, Operator: each(who, identity), Root: []byte(root)})
 	return answer.GetKeyUsers(), err
 }
 
-// MoveLeader implements sdk.Maintainer.
+// MoveLeader implements sdk.Host.
 func (r *remote) MoveLeader(ctx context.Context, by sdk.Operator, member string) error {
 	_, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_MOVE_LEADER, Operator: each(by.Identities, identity), Member: []byte(member)})
 	return err
 }
 
-// CheckKeys implements sdk.KeyChecker.
+// CheckKeys implements sdk.Host.
 func (r *remote) CheckKeys(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity, reads []sdk.KeyRead) error {
 	for {
 		part := reads[:min(len(reads), maxCheckedReads)]
@@ -73,14 +73,11 @@ func keyReadOf(r *pluginpb.KeyRead) sdk.KeyRead {
 
 // maintain sends a request and returns its answer. A server that does not know the request answers sdk.CodeUnimplemented.
 func (r *remote) maintain(ctx context.Context, request *pluginpb.Maintain) (*pluginpb.Maintained, error) {
-	if err := r.remoteKeys.checkServer(ctx); err != nil { // the same release has brought both
-		return nil, err
-	}
 	return askOnce(ctx, r, &pluginpb.Frame{Body: &pluginpb.Frame_Maintain{Maintain: request}}, (*pluginpb.Frame).GetMaintained)
 }
 
 // answerMaintain makes the call that a plugin asks for. The host checks the grants.
-func answerMaintain(ctx context.Context, host sdk.CompleteHost, request *pluginpb.Maintain) (_ *pluginpb.Frame, err error) {
+func answerMaintain(ctx context.Context, host sdk.Host, request *pluginpb.Maintain) (_ *pluginpb.Frame, err error) {
 	answer := new(pluginpb.Maintained)
 	switch request.GetDo() {
 	case pluginpb.Maintain_MEASURE:

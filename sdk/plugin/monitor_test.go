@@ -25,7 +25,7 @@ func (f reportFunc) Report(context.Context, *pluginpb.ReportRequest, ...grpc.Cal
 
 // quorumHost serves or does not.
 type quorumHost struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	serving bool
 }
 
@@ -86,7 +86,7 @@ func TestOnlyAFrontendThatHangsIsEnded(t *testing.T) {
 				return &pluginpb.ReportReply{Problem: "late"}, nil
 			}
 		}},
-		"it was built for release 0.2.0": {plugin: func(context.Context) reportFunc {
+		"it lacks the service Monitor": {plugin: func(context.Context) reportFunc {
 			return func() (*pluginpb.ReportReply, error) { return nil, grpcstatus.Error(codes.Unimplemented, "") }
 		}},
 	} {

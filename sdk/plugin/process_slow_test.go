@@ -416,7 +416,7 @@ func TestPluginTakesTheSocketOnlyIfItHasInheritedIt(t *testing.T) {
 	for script, wantSocket := range map[string]bool{
 		`exec "$@"`:             true,
 		`exec "$@" 3</dev/null`: false,
-		`unset ` + socketVariable + `; exec "$@"`: false, // as with a host of release 0.2.0
+		`unset ` + socketVariable + `; exec "$@"`: false, // as with a wrapper script that clears the environment
 	} {
 		c := command(t, "plugin", settings{Echo: 100})
 		c.Path, c.Args = "/bin/sh", append([]string{"-c", script, "sh", c.Path}, c.Args...)

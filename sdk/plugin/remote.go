@@ -15,11 +15,11 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
-// remote is the plugin's end of an Attach stream: the core, as the frontend sees it. It has a method for each capability
-// that the protocol carries.
+// remote is the plugin's end of an Attach stream: the core, as the frontend sees it.
 type remote struct {
 	*remoteLogins
 	*remoteKeys
+	notCarried
 	link *link
 	life context.Context // of the stream
 
@@ -28,6 +28,10 @@ type remote struct {
 	last  uint64 // id begun
 	err   error  // once the stream has ended
 }
+
+// notCarried refuses the methods that the protocol lacks. It lies one level deeper than remoteLogins and remoteKeys,
+// so their methods take precedence.
+type notCarried struct{ sdk.UnimplementedHost }
 
 var _ sdk.Host = (*remote)(nil)
 
@@ -40,7 +44,7 @@ type call struct {
 
 func newRemote(life context.Context, l *link) *remote {
 	r := &remote{link: l, life: life, calls: make(map[uint64]*call)}
-	r.remoteLogins = &remoteLogins{remote: r, asking: make(chan struct{}, 1), waits: make(map[string]*rightsWait)}
+	r.remoteLogins = &remoteLogins{remote: r, waits: make(map[string]*rightsWait)}
 	r.remoteKeys = newRemoteKeys(r)
 	return r
 }
@@ -64,16 +68,10 @@ func (r *remote) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, erro
 	return r.follow(ctx, nil, want)
 }
 
-// FollowAs implements sdk.IdentityReader.
+// FollowAs implements sdk.Host.
 func (r *remote) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
 	return r.follow(ctx, &pluginpb.Reader{Identities: each(who, identity)}, want)
 }
-
-// errIgnoresReader is the error for a server of release 0.2.0, which would show everything.
-var errIgnoresReader = fmt.Errorf("the server cannot limit a feed or a snapshot to an identity: %w", sdk.CodeUnimplemented)
-
-// errIgnoresRights is the error for a server up to release 0.6.0, whose feed would continue without a gap.
-var errIgnoresRights = fmt.Errorf("the server is too old to end a feed when its reader's rights change: %w", sdk.CodeUnimplemented)
 
 func (r *remote) follow(ctx context.Context, reader *pluginpb.Reader, want sdk.Following) (sdk.Feed, error) {
 	follow := &pluginpb.Follow{Reader: reader, From: want.From, Window: feedWindow, Details: want.Details, Backpressure: want.Backpressure}
@@ -91,22 +89,15 @@ func (r *remote) follow(ctx context.Context, reader *pluginpb.Reader, want sdk.F
 	if frame.GetFollowed() == nil {
 		return nil, r.odd(c, frame)
 	}
-	feed := newFeed(r, c)
-	if reader != nil && !frame.GetFollowed().GetForReader() {
-		return nil, errors.Join(errIgnoresReader, feed.Close())
-	}
-	if want.RightsAfter != nil && !frame.GetFollowed().GetChecksRights() {
-		return nil, errors.Join(errIgnoresRights, feed.Close())
-	}
-	return feed, nil
+	return newFeed(r, c), nil
 }
 
-// Snapshot implements sdk.Snapshotter.
+// Snapshot implements sdk.Host.
 func (r *remote) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
 	return r.snapshot(ctx, nil, path)
 }
 
-// SnapshotAs implements sdk.IdentityReader.
+// SnapshotAs implements sdk.Host.
 func (r *remote) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
 	return r.snapshot(ctx, &pluginpb.Reader{Identities: each(who, identity)}, path)
 }
@@ -121,34 +112,23 @@ func (r *remote) snapshot(ctx context.Context, reader *pluginpb.Reader, path str
 	if begun == nil {
 		return nil, r.odd(c, frame)
 	}
-	snapshot := newSnapshot(r, c, begun.GetZxid())
-	if reader != nil && !begun.GetForReader() {
-		return nil, errors.Join(errIgnoresReader, snapshot.Close())
-	}
-	return snapshot, nil
+	return newSnapshot(r, c, begun.GetZxid()), nil
 }
 
 // Status implements sdk.Host.
 func (r *remote) Status(ctx context.Context) (sdk.Status, error) {
-	now, err := r.status(ctx)
+	request := &pluginpb.Frame_StatusRequest{StatusRequest: &pluginpb.StatusRequest{}}
+	now, err := askOnce(ctx, r, &pluginpb.Frame{Body: request}, (*pluginpb.Frame).GetStatus)
 	if err != nil {
 		return sdk.Status{}, err
 	}
 	return statusOf(now), nil
 }
 
-func (r *remote) status(ctx context.Context) (*pluginpb.Status, error) {
-	request := &pluginpb.Frame_StatusRequest{StatusRequest: &pluginpb.StatusRequest{}}
-	return askOnce(ctx, r, &pluginpb.Frame{Body: request}, (*pluginpb.Frame).GetStatus)
-}
-
-// AwaitOutage implements sdk.OutageReporter.
+// AwaitOutage implements sdk.Host.
 func (r *remote) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
 	request := &pluginpb.Frame_StatusRequest{StatusRequest: &pluginpb.StatusRequest{KnownOutage: new(string(known))}}
 	now, err := askOnce(ctx, r, &pluginpb.Frame{Body: request}, (*pluginpb.Frame).GetStatus)
-	if err == nil && now.Outage == nil {
-		err = sdk.CodeUnimplemented
-	}
 	return sdk.Outage(now.GetOutage()), err
 }
 
@@ -253,9 +233,9 @@ func (c *call) finish(err error) {
 	c.in.end(err)
 }
 
-// Admit implements sdk.Gate. The gate in the server does not see the memory of this process, so the client has no limits.
+// Admit implements sdk.Host. The gate in the server does not see the memory of this process, so the client has no limits.
 func (r *remote) Admit(string, string, func(error)) sdk.Client {
-	return remoteClient{Client: sdk.Admit(nil, "", "", nil), remote: r}
+	return remoteClient{Client: sdk.UnimplementedHost{}.Admit("", "", nil), remote: r}
 }
 
 // remoteClient is a client without limits that tells the server of the requests that the frontend refuses.
@@ -401,18 +381,12 @@ func changesOf(d delivery) []sdk.Change {
 	return each(d.frame.GetChanges().GetChanges(), changeOf)
 }
 
-var (
-	errOldServer = fmt.Errorf("the server cannot log in the clients of a plugin; it needs a release after 0.3.0: %w", sdk.CodeUnimplemented)
-	errManyCalls = fmt.Errorf("%w: the plugin has too many logins and requests for rights open", sdk.ErrNotServing)
-)
+var errManyCalls = fmt.Errorf("%w: the plugin has too many logins and requests for rights open", sdk.ErrNotServing)
 
-// remoteLogins is the plugin's end of sdk.Authenticator.
+// remoteLogins is the plugin's end of LogIn and AwaitRights.
 type remoteLogins struct {
 	remote *remote
 	cost   atomic.Int64 // of the open calls; see maxLoginCost
-
-	asking    chan struct{} // a token in it guards supported
-	supported bool          // the server has said that it answers
 
 	mu    sync.Mutex             // guards waits, and the callers of each
 	waits map[string]*rightsWait // by their request
@@ -428,7 +402,7 @@ type rightsWait struct {
 	err     error
 }
 
-// LogIn implements sdk.Authenticator.
+// LogIn implements sdk.Host.
 func (l *remoteLogins) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
 	request := &pluginpb.LogIn{
 		User: []byte(c.User), Secret: []byte(c.Secret), Address: []byte(c.Address), AccountsOnly: c.AccountsOnly, Keys: []byte(c.Keys),
@@ -437,13 +411,10 @@ func (l *remoteLogins) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Iden
 		request.Link = identity(c.Link)
 	}
 	answer, err := askLogins(ctx, l, &pluginpb.Frame{Body: &pluginpb.Frame_LogIn{LogIn: request}}, (*pluginpb.Frame).GetLoggedIn)
-	if errors.Is(err, errOldServer) && c.AccountsOnly && c.User != "" { // so the frontend's own users still get in
-		err = fmt.Errorf("%w: %w", sdk.ErrNoAccount, err)
-	}
 	return each(answer.GetIdentities(), identityOf), err
 }
 
-// AwaitRights implements sdk.Authenticator.
+// AwaitRights implements sdk.Host.
 func (l *remoteLogins) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
 	var w *rightsWait
 	if request := (&pluginpb.AwaitRights{Identities: each(who, identity), Known: known}); known == 0 {
@@ -512,38 +483,17 @@ func (l *remoteLogins) end(key string, w *rightsWait) {
 	}
 }
 
-// askLogins is askOnce for a frame that older servers ignore, and for which a caller would wait for ever.
+// askLogins is askOnce within the limit on open logins and requests for rights.
 func askLogins[T any](ctx context.Context, l *remoteLogins, request *pluginpb.Frame, get func(*pluginpb.Frame) *T) (*T, error) {
 	cost := int64(loginOverhead + proto.Size(request))
 	defer l.cost.Add(-cost)
 	if l.cost.Add(cost) > maxLoginCost {
 		return nil, errManyCalls
 	}
-	if err := l.checkServer(ctx); err != nil {
-		return nil, err
-	}
 	return askOnce(ctx, l.remote, request, get)
 }
 
-// checkServer returns an error unless the server answers the frames of logins.
-func (l *remoteLogins) checkServer(ctx context.Context) error {
-	select {
-	case l.asking <- struct{}{}:
-		defer func() { <-l.asking }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	if l.supported {
-		return nil
-	}
-	now, err := l.remote.status(ctx)
-	if l.supported = now.GetHasLogins(); err == nil && !l.supported {
-		return errOldServer
-	}
-	return err
-}
-
-// AwaitStreams implements sdk.StreamKeeper.
+// AwaitStreams implements sdk.Host.
 func (r *remote) AwaitStreams(ctx context.Context, known uint64) (sdk.Streams, error) {
 	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_AWAIT_STREAMS, Known: known})
 	all := answer.GetStreams()
@@ -558,7 +508,7 @@ func (r *remote) AwaitStreams(ctx context.Context, known uint64) (sdk.Streams, e
 	return sdk.Streams{Version: all.GetVersion(), Zxid: all.GetZxid(), List: list, Former: former}, err
 }
 
-// StreamOf implements sdk.StreamKeeper.
+// StreamOf implements sdk.Host.
 func (r *remote) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (sdk.LoginStream, error) {
 	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_STREAM_OF, Operator: each(who, identity), Add: add})
 	s := answer.GetLoginStream()

@@ -21,7 +21,7 @@ import (
 )
 
 // A signerRequest asks for a signature or, without Leaf, for the current certificate chain. Each request and each reply is
-// a line of JSON. Released plugins depend on this format.
+// a line of JSON. Plugin binaries depend on this format.
 type signerRequest struct {
 	Leaf    []byte      `json:"leaf,omitempty"` // SHA-256 of the certificate that the handshake uses
 	Message []byte      `json:"message,omitempty"`
@@ -34,7 +34,7 @@ type signerReply struct {
 	Chain     [][]byte `json:"chain,omitempty"`
 	Signature []byte   `json:"signature,omitempty"`
 	Error     string   `json:"error,omitempty"`
-	Relays    bool     `json:"relays,omitempty"` // the host knows Relay, which releases up to 0.7.0 ignore
+	Relays    bool     `json:"relays,omitempty"` // the host knows Relay; a plugin may insist on this field
 }
 
 // A signer signs the TLS handshakes of a plugin in the host, so that the plugin needs no private key.

@@ -14,7 +14,7 @@ import (
 func TestFaultsKeepTheCapabilitiesOfTheirHost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		faults := sdktest.NewFaults(openCore(t))
-		host, ctx := sdk.Complete(faults), t.Context()
+		host, ctx := faults, t.Context()
 		if err := host.Sync(ctx); err != nil {
 			t.Errorf("sync: %v", err)
 		}
@@ -46,21 +46,9 @@ func TestFaultsKeepTheCapabilitiesOfTheirHost(t *testing.T) {
 	})
 }
 
-// A frontend that was written for release 0.4.0 may choose its fallback by a type assertion.
-func TestFaultsClaimNoNewCapabilityThatTheirHostLacks(t *testing.T) {
-	var host sdk.Host = sdktest.NewFaults(struct{ sdk.Host }{})
-	switch host.(type) {
-	case sdk.Gate, sdk.KeyReader, sdk.Syncer, sdk.Maintainer, sdk.Inspector, sdk.Surveyor, sdk.Leveler, sdk.Locator, sdk.Ender, sdk.OperatorEnder:
-		t.Error("a type assertion finds a capability")
-	}
-	if err := sdk.Complete(host).Sync(t.Context()); !errors.Is(err, sdk.CodeUnimplemented) {
-		t.Errorf("sync: %v", err)
-	}
-}
-
 // racingHost has a feed that gives a transaction just after the feed was dropped.
 type racingHost struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	sdk.Feed
 	drop func()
 }

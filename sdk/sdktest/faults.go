@@ -11,10 +11,8 @@ import (
 
 // Faults is a host that works like the one it stands before, until it is told to go wrong: for tests of frontends, which
 // meet in minutes what life brings in years. All of it may be called at any time by many goroutines.
-//
-// [sdk.Complete] finds every capability of the host through it. A type assertion finds only those that are methods here.
 type Faults struct {
-	host   sdk.CompleteHost
+	sdk.Host
 	cutOff sdk.OutageSignal // has an outage while ChangeLeader lasts too long; changed with mu held
 
 	mu     sync.Mutex // guards what follows
@@ -34,16 +32,9 @@ type Counts struct {
 	Given            int64   // zxid of the last transaction that any feed has given
 }
 
-var (
-	_ sdk.Host          = (*Faults)(nil)
-	_ sdk.HostWrapper   = (*Faults)(nil)
-	_ sdk.Snapshotter   = (*Faults)(nil)
-	_ sdk.Authenticator = (*Faults)(nil)
-)
-
 // NewFaults returns a host in which nothing goes wrong yet.
 func NewFaults(host sdk.Host) *Faults {
-	return &Faults{host: sdk.Complete(host), open: make(map[*cuttable]bool)}
+	return &Faults{Host: host, open: make(map[*cuttable]bool)}
 }
 
 // Counts tells what the frontend has done so far.
@@ -134,7 +125,7 @@ func (f *Faults) Open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 	if err := f.refused(0); err != nil {
 		return nil, err
 	}
-	session, err := f.host.Open(ctx, login)
+	session, err := f.Host.Open(ctx, login)
 	if err != nil {
 		return nil, err
 	}
@@ -146,35 +137,30 @@ func (f *Faults) Open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 	return faulty, nil
 }
 
-// LogIn implements sdk.Authenticator. A host without accounts knows no user.
+// LogIn implements sdk.Host.
 func (f *Faults) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
 	if err := f.refused(0); err != nil {
 		return nil, err
 	}
-	return f.host.LogIn(ctx, c)
-}
-
-// AwaitRights implements sdk.Authenticator, if the host does.
-func (f *Faults) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
-	return f.host.AwaitRights(ctx, who, known)
+	return f.Host.LogIn(ctx, c)
 }
 
 // Follow implements sdk.Host.
 func (f *Faults) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-	return f.follow(ctx, want, func() (sdk.Feed, error) { return f.host.Follow(ctx, want) })
+	return f.follow(ctx, want, func() (sdk.Feed, error) { return f.Host.Follow(ctx, want) })
 }
 
-// FollowAs implements sdk.IdentityReader, if the host does.
+// FollowAs implements sdk.Host.
 func (f *Faults) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
-	return f.follow(ctx, want, func() (sdk.Feed, error) { return f.host.FollowAs(ctx, who, want) })
+	return f.follow(ctx, want, func() (sdk.Feed, error) { return f.Host.FollowAs(ctx, who, want) })
 }
 
-// SnapshotAs implements sdk.IdentityReader, if the host does.
+// SnapshotAs implements sdk.Host.
 func (f *Faults) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
 	if err := f.refused(0); err != nil {
 		return nil, err
 	}
-	return f.host.SnapshotAs(ctx, who, path)
+	return f.Host.SnapshotAs(ctx, who, path)
 }
 
 func (f *Faults) follow(ctx context.Context, want sdk.Following, open func() (sdk.Feed, error)) (sdk.Feed, error) {
@@ -192,17 +178,17 @@ func (f *Faults) follow(ctx context.Context, want sdk.Following, open func() (sd
 	return &faultyFeed{feed: feed, cuttable: f.enter(false)}, nil
 }
 
-// Snapshot implements sdk.Snapshotter, if the host does.
+// Snapshot implements sdk.Host.
 func (f *Faults) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
 	if err := f.refused(0); err != nil {
 		return nil, err
 	}
-	return f.host.Snapshot(ctx, path)
+	return f.Host.Snapshot(ctx, path)
 }
 
 // Status implements sdk.Host. It reports the floor that Follow enforces.
 func (f *Faults) Status(ctx context.Context) (sdk.Status, error) {
-	status, err := f.host.Status(ctx)
+	status, err := f.Host.Status(ctx)
 	status.Floor = max(status.Floor, f.lowest())
 	if refused := f.refused(0); refused != nil {
 		status.Serving, status.Why = false, refused.Error()

@@ -3,7 +3,6 @@ package outsider
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -12,17 +11,23 @@ import (
 // membersPath is the only one of Grove's own nodes that never has a name of a team.
 const membersPath = sdk.ZooKeeperRoot + "/config"
 
-// Host shows the sessions of a host as a client without a role may see them. It has none of the host's other capabilities.
-type Host struct{ sdk.Host }
+// Host shows the sessions of a host as a client without a role may see them. It passes on only the methods below.
+type Host struct {
+	sdk.UnimplementedHost
+	Host sdk.Host
+}
 
-// Sessions implements sdk.Inspector. It replaces each hidden path by /(hidden-NUMBER), so all counts stay right.
+// Status implements sdk.Host.
+func (h Host) Status(ctx context.Context) (sdk.Status, error) { return h.Host.Status(ctx) }
+
+// Sessions implements sdk.Host. It replaces each hidden path by /(hidden-NUMBER), so all counts stay right.
 func (h Host) Sessions(ctx context.Context) ([]sdk.SessionState, error) {
-	sessions, err := sdk.Complete(h.Host).Sessions(ctx)
+	sessions, err := h.Host.Sessions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	rights, err := sdk.Complete(h.Host).AwaitRights(ctx, nil, 0) // after the list, so it knows every space in it
-	if errors.Is(err, sdk.CodeUnimplemented) || err == nil && len(rights.Subtrees) <= 1 {
+	rights, err := h.Host.AwaitRights(ctx, nil, 0) // after the list, so it knows every space in it
+	if err == nil && len(rights.Subtrees) <= 1 {
 		return sessions, nil
 	}
 	if err != nil {

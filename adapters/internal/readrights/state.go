@@ -16,7 +16,7 @@ type State struct {
 }
 
 // Await returns the state of a client as soon as it may differ from a known one, and at once for the zero State.
-func Await(ctx context.Context, host sdk.Authenticator, who []sdk.Identity, known State) (State, error) {
+func Await(ctx context.Context, host sdk.Host, who []sdk.Identity, known State) (State, error) {
 	if known.Own.Version != 0 {
 		own, err := awaitChange(ctx, host, who, known)
 		if err != nil {
@@ -43,7 +43,7 @@ func Await(ctx context.Context, host sdk.Authenticator, who []sdk.Identity, know
 }
 
 // awaitChange returns when either part of a state has another version. It returns no rights if only the spaces have changed.
-func awaitChange(ctx context.Context, host sdk.Authenticator, who []sdk.Identity, known State) (sdk.Rights, error) {
+func awaitChange(ctx context.Context, host sdk.Host, who []sdk.Identity, known State) (sdk.Rights, error) {
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	either, cancel := context.WithCancel(ctx)

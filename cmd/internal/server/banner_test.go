@@ -57,7 +57,7 @@ func TestTailCommand(t *testing.T) {
 }
 
 type hostWithStatus struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	status sdk.Status
 }
 

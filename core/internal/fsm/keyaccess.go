@@ -115,7 +115,7 @@ func (a keyAccess) refuseByRoles(span sdk.KeySpan, perm sdk.Perm, verb string) *
 	return refusal
 }
 
-// refuseRead leaves the ACLs to the etcd frontend for that frontend's clients; see sdk.KeyChecker.
+// refuseRead leaves the ACLs to the etcd frontend for that frontend's clients; see sdk.Host.CheckKeys.
 func (a keyAccess) refuseRead(span sdk.KeySpan, countOnly bool) *sdk.Rejection {
 	refusal := a.refuseByRoles(span, sdk.PermRead, "read")
 	if refusal != nil || span.Empty() || span == (sdk.KeySpan{}) || slices.Contains(a.who, tree.KeyClients) {

@@ -31,7 +31,7 @@ type Client struct {
 
 var _ sdk.Client = (*Client)(nil)
 
-// Admit works like sdk.Gate.Admit.
+// Admit works like sdk.Host.Admit.
 func (g *Gate) Admit(name, address string, disconnect func(error)) *Client {
 	c := &Client{gate: g, frontend: g.frontend(name), address: address, disconnect: disconnect}
 	c.account = g.cfg.Budget.Open(address, c.giveUp)

@@ -75,7 +75,7 @@ type Config struct {
 	// SmallestMemory returns the smallest memory limit of a member in bytes, or 0 if none has a limit.
 	SmallestMemory func() int64
 	LargeDeletes   *compound.Large
-	// Sync brings the store up to date; see sdk.Syncer.
+	// Sync brings the store up to date; see sdk.Host.Sync.
 	Sync func(context.Context) error
 	// Audit reports a refused write.
 	Audit  func(session int64, plugin string, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection)

@@ -69,7 +69,7 @@ func New(cfg Config) *Checker {
 	}
 }
 
-// LogIn works like sdk.Authenticator.LogIn. It returns only what the secret proves, without the super identity.
+// LogIn works like sdk.Host.LogIn. It returns only what the secret proves, without the super identity.
 func (c *Checker) LogIn(ctx context.Context, given sdk.Credentials) ([]sdk.Identity, error) {
 	if given.Link != (sdk.Identity{}) {
 		return c.byLink(given.Link)

@@ -66,13 +66,13 @@ func (k *Archive) Status(root sdk.KeyRoot, revision int64) (floor, bytes int64) 
 	return x.floor, x.bytes
 }
 
-// Events implements the method KeyEvents of sdk.KeyReader. The caller must not hold the state.
+// Events implements the method KeyEvents of sdk.Host. The caller must not hold the state.
 func (k *Archive) Events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
 	page, err := k.events(ctx, root, span, from, 0, false)
 	return page.KeyEvents, err
 }
 
-// EventPage implements sdk.KeyEventPager. The caller must not hold the state.
+// EventPage implements sdk.Host. The caller must not hold the state.
 func (k *Archive) EventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
 	return k.events(ctx, root, span, from, max(offset, 0), true)
 }

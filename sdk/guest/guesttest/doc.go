@@ -5,7 +5,7 @@
 // The requests and answers are stored as text in sdk/abi/testdata/vectors.txt, for libraries that are not tested from Go.
 // The package imports neither fmt nor testing, because the Go probe is built with it.
 //
-// This package is importable only so that programs for earlier releases keep working.
+// This package is importable only so that the tests of other packages can use it.
 //
 // # Probes
 //

@@ -1827,7 +1827,7 @@ type Frame_Changes struct {
 }
 
 type Frame_TooLarge struct {
-	// From the plugin, with id 0. It has no answer, and releases up to 0.3.0 ignore it.
+	// From the plugin, with id 0. It has no answer.
 	TooLarge *TooLarge `protobuf:"bytes,18,opt,name=too_large,json=tooLarge,proto3,oneof"`
 }
 
@@ -1954,7 +1954,7 @@ func (*Frame_Maintain) isFrame_Body() {}
 
 func (*Frame_Maintained) isFrame_Body() {}
 
-// Maintain is a call of sdk.Maintainer.
+// Maintain is a call of sdk.Host that has one answer.
 type Maintain struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Do            Maintain_Do            `protobuf:"varint,1,opt,name=do,proto3,enum=grove.frontend.v1.Maintain_Do" json:"do,omitempty"`
@@ -3007,7 +3007,7 @@ type Follow struct {
 	// change of accounts, roles or spaces hides or reveals nodes within the paths. It has no effect without a reader.
 	RightsAfter *int64 `protobuf:"varint,9,opt,name=rights_after,json=rightsAfter,proto3,oneof" json:"rights_after,omitempty"`
 	// The root of a subtree that the reader mirrors. If a later ACL hides a change in it that the reader could read at the time,
-	// the feed ends with a compacted_floor, instead of giving the rest of that transaction. Releases up to 0.8.0 ignore this field.
+	// the feed ends with a compacted_floor, instead of giving the rest of that transaction.
 	WholeBelow    []byte `protobuf:"bytes,10,opt,name=whole_below,json=wholeBelow,proto3" json:"whole_below,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3160,8 +3160,8 @@ func (x *Reader) GetIdentities() []*Identity {
 
 type Followed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	ForReader     bool                   `protobuf:"varint,1,opt,name=for_reader,json=forReader,proto3" json:"for_reader,omitempty"`          // confirms Follow.reader. Release 0.2.0 ignores that field, and shows everything: close the feed then
-	ChecksRights  bool                   `protobuf:"varint,2,opt,name=checks_rights,json=checksRights,proto3" json:"checks_rights,omitempty"` // confirms Follow.rights_after. Releases up to 0.6.0 ignore that field: close the feed then
+	ForReader     bool                   `protobuf:"varint,1,opt,name=for_reader,json=forReader,proto3" json:"for_reader,omitempty"`          // confirms Follow.reader
+	ChecksRights  bool                   `protobuf:"varint,2,opt,name=checks_rights,json=checksRights,proto3" json:"checks_rights,omitempty"` // confirms Follow.rights_after
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3413,7 +3413,7 @@ func (x *Changes) GetChanges() []*Change {
 
 type StatusRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// If present, the answer comes when Status.outage has another value. Releases up to 0.4.0 answer at once, without that field.
+	// If present, the answer comes when Status.outage has another value.
 	KnownOutage   *string `protobuf:"bytes,1,opt,name=known_outage,json=knownOutage,proto3,oneof" json:"known_outage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4151,7 +4151,7 @@ func (x *ReadKeys) GetWindow() uint32 {
 	return 0
 }
 
-// KeyRequest reads the keys that a client may read; see sdk.KeyGetter. It needs the grant read for the whole subtree. Its
+// KeyRequest reads the keys that a client may read; see sdk.Host.GetKeys. It needs the grant read for the whole subtree. Its
 // KeyResult has one step.
 type KeyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5022,7 +5022,7 @@ type KeyStatus struct {
 	HistoryBytes  int64                  `protobuf:"varint,9,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
 	Evaluates     bool                   `protobuf:"varint,10,opt,name=evaluates,proto3" json:"evaluates,omitempty"`                           // the cluster has the feature level for OP_KEYS
 	Accounts      uint64                 `protobuf:"varint,11,opt,name=accounts,proto3" json:"accounts,omitempty"`                             // differs after each change of the accounts, roles, tokens or spaces
-	FeatureLevel  int32                  `protobuf:"varint,12,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"` // of the cluster; 0 from releases up to 0.4.0
+	FeatureLevel  int32                  `protobuf:"varint,12,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"` // of the cluster
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6881,15 +6881,15 @@ type Status struct {
 	Last          int64                  `protobuf:"varint,17,opt,name=last,proto3" json:"last,omitempty"`
 	Learners      []string               `protobuf:"bytes,18,rep,name=learners,proto3" json:"learners,omitempty"`
 	LoginRequired bool                   `protobuf:"varint,19,opt,name=login_required,json=loginRequired,proto3" json:"login_required,omitempty"` // clients without a login can read nothing, whatever ACLs say
-	HasLogins     bool                   `protobuf:"varint,20,opt,name=has_logins,json=hasLogins,proto3" json:"has_logins,omitempty"`             // the server answers LogIn and AwaitRights; releases up to 0.3.0 ignore them
+	HasLogins     bool                   `protobuf:"varint,20,opt,name=has_logins,json=hasLogins,proto3" json:"has_logins,omitempty"`             // the server answers LogIn and AwaitRights
 	HasAccounts   bool                   `protobuf:"varint,21,opt,name=has_accounts,json=hasAccounts,proto3" json:"has_accounts,omitempty"`       // the cluster has or had accounts, roles or spaces
 	InMemory      int64                  `protobuf:"varint,22,opt,name=in_memory,json=inMemory,proto3" json:"in_memory,omitempty"`                // the feed has the transactions after this zxid in memory, and earlier ones on disk
-	HasKeys       bool                   `protobuf:"varint,23,opt,name=has_keys,json=hasKeys,proto3" json:"has_keys,omitempty"`                   // the server answers ReadKeys, ReadKeyEvents, KeyStatusRequest and Sync; releases up to 0.3.0 ignore them
+	HasKeys       bool                   `protobuf:"varint,23,opt,name=has_keys,json=hasKeys,proto3" json:"has_keys,omitempty"`                   // the server answers ReadKeys, ReadKeyEvents, KeyStatusRequest and Sync
 	// The only field in the answer to known_outage. Unless it is empty, the frontend must send its clients to other members:
 	// "starting", "cut off", "paused", "repairing", "removed", "stopping", or a value of a later release.
 	Outage         *string `protobuf:"bytes,24,opt,name=outage,proto3,oneof" json:"outage,omitempty"`
-	Frontend       string  `protobuf:"bytes,30,opt,name=frontend,proto3" json:"frontend,omitempty"`                                      // the name of this frontend in the configuration; empty from releases up to 0.6.0
-	HasKeyRequests bool    `protobuf:"varint,33,opt,name=has_key_requests,json=hasKeyRequests,proto3" json:"has_key_requests,omitempty"` // the server answers KeyRequest; releases up to 0.6.0 ignore it
+	Frontend       string  `protobuf:"bytes,30,opt,name=frontend,proto3" json:"frontend,omitempty"`                                      // the name of this frontend in the configuration
+	HasKeyRequests bool    `protobuf:"varint,33,opt,name=has_key_requests,json=hasKeyRequests,proto3" json:"has_key_requests,omitempty"` // the server answers KeyRequest
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }

@@ -19,7 +19,7 @@ type Config struct {
 	Users        map[string]string // passwords by name; a login proves sasl:NAME
 	RequireLogin bool              // the server refuses clients that have not logged in
 
-	// Name and Grant are as in the frontend's entry, and need a server later than 0.6.0. Without Grant, all nodes are granted.
+	// Name and Grant are as in the frontend's entry. Without Grant, all nodes are granted.
 	Name  string
 	Grant []string
 }
@@ -56,7 +56,7 @@ func Start(t testing.TB, config Config) sdk.Host {
 	})
 	host := plugin.ConnectHost(replies, requests)
 	if _, err := host.Status(t.Context()); err != nil {
-		t.Fatalf("%s starts no server; it must be later than 0.3.0: %v", cmd.Path, err)
+		t.Fatalf("%s starts no server: %v", cmd.Path, err)
 	}
 	return host
 }

@@ -255,9 +255,6 @@ class TLSListener(socket.socket):
         self._lock = threading.Lock()  # guards the member's socket from a request until its reply
         self._member, self._replies = member, member.makefile("rb")
         member.setblocking(True)
-        member.sendall(b"{}\n")
-        if not json.loads(self._replies.readline()).get("relays"):
-            raise ValueError("tls for a frontend in Python needs a release of Grove after 0.7.0: upgrade the member")
 
     def accept(self) -> "tuple[socket.socket, tuple]":
         """Returns a Unix socket with the plain text of the next connection, and the address of the client."""
@@ -526,7 +523,7 @@ class Session(_Operations):
 
     def log_in(self, user, secret):
         """Logs the session in with a password, or with a token and the user "". It returns the identities, which Host takes
-        without a grant. A wrong secret raises Failed with AUTH_FAILED, as every secret does at a server up to 0.3.0."""
+        without a grant. A wrong secret raises Failed with AUTH_FAILED."""
         _check_colons(user, secret)
         if self._address:  # the operation below has no address, so its failures would count against all clients
             self._host.log_in(user, secret, self._address)
@@ -671,16 +668,8 @@ class _Mirror:
         self.nodes, self.zxid = {}, None  # zxid is None while the copy needs a snapshot
         self.latest = None  # the latest update
         self.asked, self.last = 0.0, -1  # when the copy has asked for the end of the change log, and that end or -1
-        self.feed_checks_rights = reader is not None  # until the server turns out to be too old for that
-        self.rights = None  # the call that such a server answers when the reader's rights change
 
     def updates(self):
-        try:
-            yield from self.attempts()
-        finally:
-            self.forget_rights()
-
-    def attempts(self):
         while not self.stop.is_set():
             try:
                 if self.zxid is None:
@@ -689,34 +678,16 @@ class _Mirror:
             except Compacted:
                 self.zxid = None
             except Failed as e:
-                if e.code == UNIMPLEMENTED and self.feed_checks_rights:
-                    self.feed_checks_rights, self.zxid = False, None
-                    continue
                 if isinstance(e, Revoked) or e.code in (UNIMPLEMENTED, -8, NO_AUTH, AUTH_FAILED, AUTH_REQUIRED):
                     raise
                 if not self.stop.is_set():
                     logging.warning("the copy of %s is interrupted: %s", self.root, e)
                 self.stop.wait(0.5)
 
-    def forget_rights(self):
-        if self.rights:
-            self.rights.close()
-        self.rights = None
-
-    def await_rights(self):
-        self.forget_rights()
-        if self.reader is not None and not self.feed_checks_rights and self.host.status().has_logins:
-            who = _identities(self.reader)
-            call, frame = self.host._ask(await_rights=pb.AwaitRights(identities=who))
-            call.close()
-            self.rights = self.host._begin(await_rights=pb.AwaitRights(identities=who, known=frame.rights.version))
-
     def is_set(self):
-        """Tells a feed to end, also when the reader's rights change. The feed asks after each frame, and while it waits."""
+        """Tells a feed to end. The feed asks after each frame, and while it waits."""
         self.confirm()
-        if self.rights and not self.rights.inbox.empty():
-            self.zxid = None
-        return self.zxid is None or self.stop.is_set()
+        return self.stop.is_set()
 
     def confirm(self) -> None:
         """Asks for the end of the change log once a second, and confirms the copy when it has come so far."""
@@ -735,7 +706,6 @@ class _Mirror:
         return self.latest
 
     def load(self):
-        self.await_rights()  # before the snapshot, so that no later change is missed
         self.ask_for_end()  # a member without a quorum gives snapshots too
         with contextlib.closing(self.host.snapshot(self.root, self.reader)) as snapshot:
             changes = list(snapshot)
@@ -746,7 +716,7 @@ class _Mirror:
         return [c for c in transaction.changes if (c.path.decode() + "/").startswith(self.below)]
 
     def follow(self):
-        rights_after = self.zxid if self.feed_checks_rights else None
+        rights_after = None if self.reader is None else self.zxid
         feed = self.host.follow(self.zxid, self.paths, reader=self.reader, rights_after=rights_after, whole_below=self.root)
         with contextlib.closing(feed):
             for transaction in feed.until(self):
@@ -772,7 +742,6 @@ class Host:
         self._queue = queue.SimpleQueue()  # encoded frames for the core; None ends them
         self._lock = threading.Lock()  # guards what follows
         self._calls, self._last, self._gone = {}, 0, None
-        self._has_logins = False  # the server has said that it answers the frame LogIn
 
     def open(self, timeout=10.0, identities=(), on_event=None, session_id=0, password=b"", last_zxid=0, address: str = ""):
         """Makes a session, or takes one up again. on_event gets the events of watches, one at a time, and may call the session.
@@ -796,15 +765,12 @@ class Host:
         request.whole_below = whole_below.encode()
         if rights_after is not None:
             request.rights_after = rights_after
-        call, frame = self._ask_for(reader, "followed", follow=request)
-        if rights_after is not None and not frame.followed.checks_rights:
-            call.close()
-            raise Failed("the server is too old to end a feed when its reader's rights change", UNIMPLEMENTED)
+        call, _ = self._ask_for(reader, follow=request)
         return Stream(call, "transactions")
 
     def snapshot(self, path, reader=None):
         """Gives the node at path and everything below it, as it was at the snapshot's zxid. See follow for reader."""
-        call, frame = self._ask_for(reader, "snapshotted", snapshot=pb.Snapshot(path=path.encode(), window=FEED_WINDOW))
+        call, frame = self._ask_for(reader, snapshot=pb.Snapshot(path=path.encode(), window=FEED_WINDOW))
         return Stream(call, "changes", frame.snapshotted.zxid)
 
     def mirror(self, root, stop, reader=None):
@@ -816,9 +782,7 @@ class Host:
     def log_in(self, user, secret, address: str = ""):
         """Checks a password or a token, and returns the identities, as Session.log_in does. address is the IP address of the
         client: the server limits and logs failed logins by address, and all logins without an address share one limit."""
-        if address and not self._has_logins:
-            self._has_logins = self.status().has_logins
-        if address and self._has_logins:
+        if address:
             _check_colons(user, secret)
             call, frame = self._ask(log_in=pb.LogIn(user=user.encode(), secret=secret.encode(), address=address.encode()))
             call.close()
@@ -835,17 +799,12 @@ class Host:
         call.close()
         return frame.status
 
-    def _ask_for(self, reader, answer, **body):
-        if reader is None:
-            return self._ask(**body)
-        for request in body.values():
-            request.reader.SetInParent()
-            request.reader.identities.extend(_identities(reader))
-        call, frame = self._ask(**body)
-        if not getattr(frame, answer).for_reader:
-            call.close()
-            raise Failed("the server cannot limit a feed or a snapshot to a reader", UNIMPLEMENTED)
-        return call, frame
+    def _ask_for(self, reader, **body):
+        if reader is not None:
+            for request in body.values():
+                request.reader.SetInParent()
+                request.reader.identities.extend(_identities(reader))
+        return self._ask(**body)
 
     def _ask(self, **body):
         call = self._begin(**body)

@@ -36,7 +36,7 @@ type Schema struct {
 	compiled *jsonschema.Schema
 	negation *jsonschema.Schema     // the library collects no errors below "not"
 	width    int                    // the most steps that one value of a document can take; 0 if the schema is metered
-	graph    *func() (graph, error) // builds it once. The pointer keeps Schema comparable, as it was released
+	graph    *func() (graph, error) // builds it once. The pointer keeps Schema comparable
 }
 
 // Metered reports whether the cost of a value is only known after checking it. That is so if several branches of the schema

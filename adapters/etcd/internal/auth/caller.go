@@ -158,7 +158,7 @@ func (c *Caller) refresh(ctx context.Context) error {
 	}
 	c.turn.Lock()
 	defer c.turn.Unlock()
-	now, err := c.guard.awaitRights(ctx, c.withFrontend(), 0)
+	now, err := c.guard.host.AwaitRights(ctx, c.withFrontend(), 0)
 	if old := c.Rights(); err != nil || old != nil && old.Version == now.Version {
 		return err
 	}
@@ -188,7 +188,7 @@ func (c *Caller) follow() {
 			case <-ctx.Done():
 			}
 		}()
-		_, err := c.guard.awaitRights(ctx, c.withFrontend(), known.Version)
+		_, err := c.guard.host.AwaitRights(ctx, c.withFrontend(), known.Version)
 		if err == nil || ctx.Err() != nil || errors.Is(err, sdk.ErrRevoked) { // a new account revokes its name once
 			err = c.refresh(c.life)
 		}

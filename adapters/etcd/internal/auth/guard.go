@@ -82,18 +82,6 @@ func (g *Guard) Close() {
 // RootInSpace reports whether clients without a login have no right at the root.
 func (g *Guard) RootInSpace() bool { return g.anonymous.Rights().At(string(g.store.Root)) == 0 }
 
-// awaitRights calls sdk.Authenticator.AwaitRights. A host without accounts always allows everything.
-func (g *Guard) awaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
-	rights, err := sdk.Complete(g.host).AwaitRights(ctx, who, known)
-	if !errors.Is(err, sdk.CodeUnimplemented) {
-		return rights, err
-	}
-	if known != 0 {
-		<-ctx.Done()
-	}
-	return sdk.Rights{Version: 1}, ctx.Err()
-}
-
 // isPublic reports whether the guard leaves a method alone. Service decides about its own.
 func isPublic(method string) bool {
 	return strings.HasPrefix(method, "/etcdserverpb.Auth/") || strings.HasPrefix(method, "/grpc.health.")

@@ -113,7 +113,7 @@ func (s *Service) tokenFor(ctx context.Context, who []sdk.Identity) (string, err
 		return "", ctx.Err()
 	}
 	if last.token != "" {
-		if _, err := s.guard.awaitRights(ctx, last.who, 0); !errors.Is(err, sdk.ErrRevoked) {
+		if _, err := s.guard.host.AwaitRights(ctx, last.who, 0); !errors.Is(err, sdk.ErrRevoked) {
 			return last.token, err
 		}
 	}

@@ -38,11 +38,7 @@ func (c *Caller) CheckReads(ctx context.Context, reads []sdk.KeyRead) error {
 	if subject := from.Certificate.Subject; c.proved == nil && subject != "" {
 		who = append(who, sdk.Identity{Scheme: "x509", ID: subject})
 	}
-	err := sdk.Complete(c.guard.host).CheckKeys(ctx, c.guard.store.Root, who, reads)
-	if errors.Is(err, sdk.CodeUnimplemented) && !c.byAccount { // a server of 0.4.0 leaves reads to the roles
-		return nil
-	}
-	return err
+	return c.guard.host.CheckKeys(ctx, c.guard.store.Root, who, reads)
 }
 
 // checkShown works like CheckReads, and returns etcd's errors. Before it refuses, it looks for an ACL that another member
@@ -76,7 +72,7 @@ func (g *Guard) ShutsOutAnonymous(ctx context.Context, allKeys bool) bool {
 		return false
 	}
 	readAll := func(who ...sdk.Identity) error {
-		return sdk.Complete(g.host).CheckKeys(ctx, g.store.Root, who, []sdk.KeyRead{{Span: sdk.KeyPrefix("")}})
+		return g.host.CheckKeys(ctx, g.store.Root, who, []sdk.KeyRead{{Span: sdk.KeyPrefix("")}})
 	}
 	return store.ShutsOutAnonymous(root.ACL) ||
 		allKeys && errors.Is(readAll(store.Anonymous...), sdk.CodeNoAuth) && readAll(store.Identity) == nil

@@ -4,7 +4,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"hash/fnv"
 	"sync/atomic"
 	"time"
@@ -41,14 +40,8 @@ func NewMonitor(ctx context.Context, host sdk.Host, root sdk.Stat) (*Monitor, er
 	return m, nil
 }
 
-// Measure returns the measurements of the server. One of an earlier release has none.
-func (m *Monitor) Measure(ctx context.Context) (sdk.Measures, error) {
-	measures, err := sdk.Complete(m.host).Measure(ctx)
-	if errors.Is(err, sdk.CodeUnimplemented) {
-		return sdk.Measures{Room: -1}, nil
-	}
-	return measures, err
-}
+// Measure returns the measurements of the server.
+func (m *Monitor) Measure(ctx context.Context) (sdk.Measures, error) { return m.host.Measure(ctx) }
 
 // ID returns etcd's ID of a member: a hash of its name, or 0 for "".
 func ID(name string) uint64 {

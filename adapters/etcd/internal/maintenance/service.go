@@ -30,8 +30,6 @@ type Service struct {
 	snapshots atomic.Int32 // that clients are reading
 }
 
-var errOldServer = status.Error(codes.Unimplemented, "etcdserver: the server of this frontend is too old for the request")
-
 func (s *Service) header() *pb.ResponseHeader { return s.Monitor.Header(s.Store.Revision()) }
 
 // Facts is the state of a member, in etcd's terms.
@@ -97,13 +95,11 @@ func (s *Service) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (*pb.
 			target = m.ID
 		}
 	}
-	switch err := sdk.Complete(s.Host).MoveLeader(ctx, sdk.Operator{Identities: auth.CallerOf(ctx).Identities()}, target); {
+	switch err := s.Host.MoveLeader(ctx, sdk.Operator{Identities: auth.CallerOf(ctx).Identities()}, target); {
 	case errors.Is(err, sdk.ErrNotServing):
 		return nil, rpctypes.ErrGRPCNotLeader
 	case errors.Is(err, sdk.CodeBadArguments):
 		return nil, rpctypes.ErrGRPCBadLeaderTransferee
-	case errors.Is(err, sdk.CodeUnimplemented):
-		return nil, errOldServer
 	case err != nil: // a client would repeat the request after Unavailable
 		return nil, status.Error(codes.Unknown, "etcdserver: the leader transfer has failed: "+err.Error())
 	}

@@ -62,9 +62,6 @@ func (s *Service) Snapshot(_ *pb.SnapshotRequest, stream grpc.ServerStreamingSer
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	if errors.Is(err, sdk.CodeUnimplemented) {
-		return errOldServer
-	}
 	if err == nil {
 		s.Log.Info("one of etcd's clients has read a snapshot", "remote", client.Of(ctx).Address, "content", content, "bytes", to.sent)
 	}
@@ -96,7 +93,7 @@ func (s *sender) Write(p []byte) (int, error) {
 
 // sendKeys sends the keys of one moment. Like etcd, a member without a leader sends what it has.
 func (s *Service) sendKeys(ctx context.Context, to io.Writer) error {
-	host := sdk.Complete(s.Host)
+	host := s.Host
 	s.catchUp(ctx)
 	nodes, err := host.Snapshot(ctx, string(s.Store.Root))
 	if err != nil {
@@ -151,7 +148,7 @@ func (s *Service) sendKeys(ctx context.Context, to io.Writer) error {
 }
 
 // users returns the requests that close the keys in a new cluster as they are closed in this one.
-func (s *Service) users(ctx context.Context, host sdk.Maintainer) ([]access.Request, error) {
+func (s *Service) users(ctx context.Context, host sdk.Host) ([]access.Request, error) {
 	texts, err := host.KeyUsers(ctx, s.Store.Root, auth.CallerOf(ctx).Identities())
 	requests := make([]access.Request, len(texts))
 	for i := 0; i < len(texts) && err == nil; i++ {

@@ -12,7 +12,7 @@ const feedBatch = 64
 
 // Keys reads the keys of one root at this member. Failure converts its errors.
 type Keys struct {
-	host  sdk.CompleteHost
+	host  sdk.Host
 	root  sdk.KeyRoot
 	czxid int64
 }
@@ -24,7 +24,7 @@ func (k *Keys) Barrier(ctx context.Context) error {
 	return Failure(k.host.Sync(ctx))
 }
 
-// ReadKeys works like that of sdk.KeyReader.
+// ReadKeys works like that of sdk.Host.
 func (k *Keys) ReadKeys(ctx context.Context, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
 	return k.host.ReadKeys(ctx, k.root, revision, txn)
 }
@@ -38,7 +38,7 @@ func (k *Keys) Status(ctx context.Context) (sdk.KeyStatus, error) {
 	return status, err
 }
 
-// Events works like KeyEventPage of sdk.KeyEventPager.
+// Events works like KeyEventPage of sdk.Host.
 func (k *Keys) Events(ctx context.Context, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
 	return k.host.KeyEventPage(ctx, k.root, span, from, offset)
 }

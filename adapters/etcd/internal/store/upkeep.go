@@ -45,7 +45,7 @@ func (u *upkeep) findSpace(ctx context.Context) bool {
 
 // hasSpace reports whether a path is in a space.
 func (u *upkeep) hasSpace(ctx context.Context, path string) bool {
-	rights, err := sdk.Complete(u.host).AwaitRights(ctx, nil, 0)
+	rights, err := u.host.AwaitRights(ctx, nil, 0)
 	return err == nil && rights.At(path) == 0
 }
 

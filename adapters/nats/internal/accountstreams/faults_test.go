@@ -76,7 +76,7 @@ func TestSnapshotThatDoesNotEndIsAFault(t *testing.T) {
 
 // failingHost has no list of streams.
 type failingHost struct {
-	sdk.CompleteHost
+	sdk.UnimplementedHost
 	err error
 }
 
@@ -111,7 +111,7 @@ func TestOnlyALastingFaultIsReported(t *testing.T) {
 }
 
 func TestKeeperKeepsAskingForTheStreams(t *testing.T) {
-	for err, warns := range map[error]bool{errBroken: true, sdk.CodeNoAuth: false, sdk.CodeUnimplemented: false} {
+	for err, warns := range map[error]bool{errBroken: true, sdk.CodeNoAuth: false} {
 		synctest.Test(t, func(t *testing.T) {
 			var k Keeper
 			defer k.Start(t.Context(), Config{Host: failingHost{err: err}, FaultTimeout: testTimeout, Log: quiet})()

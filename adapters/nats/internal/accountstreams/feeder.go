@@ -118,11 +118,11 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 // readRights returns what the stream may read now. Stored is the version of the rights that it has had so far.
 func (f *feeder) readRights(ctx context.Context, stored rights.Version) (now rights.Record, err error) {
 	// The server forgets the reader of a plugin that has checked many logins since its last list.
-	record, err := sdk.Complete(f.Host).AwaitStreams(ctx, 0)
+	record, err := f.Host.AwaitStreams(ctx, 0)
 	if err != nil {
 		return now, err
 	}
-	paths, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, 0)
+	paths, err := f.Host.AwaitRights(ctx, f.reader, 0)
 	if err != nil {
 		return now, err
 	}
@@ -164,7 +164,7 @@ func (f *feeder) untilOtherScope(ctx context.Context, applied rights.Record) (_ 
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		_, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, applied.Paths.Version)
+		_, err := f.Host.AwaitRights(ctx, f.reader, applied.Paths.Version)
 		cancel(cmp.Or(err, errScopeChanged))
 	})
 	watching.Go(func() {

@@ -29,7 +29,7 @@ type streamHost struct {
 
 var errNoTurn = errors.New("it waits for the snapshots of other streams")
 
-// Snapshot implements sdk.Snapshotter. It waits for its turn, and reads no more of the tree than the stream can show. If
+// Snapshot implements sdk.Host. It waits for its turn, and reads no more of the tree than the stream can show. If
 // that subtree is missing, it reads an ancestor, so the publisher learns that the nodes are gone.
 func (h streamHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
 	release, err := h.feeder.beginSnapshot(ctx)
@@ -40,7 +40,7 @@ func (h streamHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, er
 		path = h.top
 	}
 	for ; ; path, _ = sdk.SplitPath(path) {
-		s, err := sdk.Complete(h.Host).Snapshot(ctx, path)
+		s, err := h.Host.Snapshot(ctx, path)
 		if err == nil {
 			return countedSnapshot{s, h, release}, nil
 		}

@@ -122,12 +122,12 @@ func (k *Keeper) Warning() string {
 		len(unwell), unwell[:min(len(unwell), namedStreams)])
 }
 
-// readFirstRecord retries until it has the record, unless the host lacks it or refuses it.
+// readFirstRecord retries until it has the record, unless the host refuses it.
 func (r *run) readFirstRecord(ctx context.Context) error {
 	for {
 		err := r.readRecord(ctx)
 		switch {
-		case err == nil, ctx.Err() != nil, errors.Is(err, sdk.CodeUnimplemented):
+		case err == nil, ctx.Err() != nil:
 			return err
 		case errors.Is(err, sdk.CodeNoAuth):
 			r.Log.Info("accounts get no streams of their own, because this frontend lacks the grant streams")
@@ -147,7 +147,7 @@ func (r *run) followRecord(ctx context.Context) {
 
 // readRecord waits for the next record, and stores it.
 func (r *run) readRecord(ctx context.Context) error {
-	next, err := sdk.Complete(r.Host).AwaitStreams(ctx, r.record.Load().Version)
+	next, err := r.Host.AwaitStreams(ctx, r.record.Load().Version)
 	if err == nil {
 		r.faults.clear(allStreams, ofRecord)
 		close(r.record.Swap(&record{next, make(chan struct{})}).outdated)

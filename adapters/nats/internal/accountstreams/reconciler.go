@@ -145,7 +145,7 @@ func (s *reconciler) check(life context.Context, account *embedded.StreamAccount
 
 // remove deletes the stream of an account that has ended, or has the leader do so, and then closes the account.
 func (s *reconciler) remove(ctx context.Context, account *embedded.StreamAccount, leads bool) error {
-	now, err := sdk.Complete(s.Host).AwaitStreams(ctx, 0)
+	now, err := s.Host.AwaitStreams(ctx, 0)
 	if err != nil || isListed(now, account) || account.ID > now.Zxid { // this member may not have applied its addition yet
 		return err
 	}

@@ -40,6 +40,6 @@ func TestReconcilerReplacesAStreamWhoseMoveNobodyFinishes(t *testing.T) {
 }
 
 // shortLog is a host that has lost the beginning of its change log, so a new stream is empty.
-type shortLog struct{ sdk.Host }
+type shortLog struct{ sdk.UnimplementedHost }
 
 func (shortLog) Status(context.Context) (sdk.Status, error) { return sdk.Status{Floor: 1}, nil }

@@ -14,7 +14,7 @@ import (
 // fenceIfWidened has the members check their logins if the stream has gained nodes since a version. Call it after reading
 // the rights of an attempt, and before storing their version.
 func (f *feeder) fenceIfWidened(ctx context.Context, stored rights.Version) error {
-	all, err := sdk.Complete(f.Host).AwaitStreams(ctx, 0)
+	all, err := f.Host.AwaitStreams(ctx, 0)
 	widened := func(s sdk.Stream) bool { return s.ID == f.account.ID && s.Widened > max(stored.Zxid, s.ID) }
 	if err != nil || !slices.ContainsFunc(all.List, widened) {
 		return err
@@ -33,7 +33,7 @@ func (f *feeder) fenceIfWidened(ctx context.Context, stored rights.Version) erro
 // checkRights returns errScopeChanged unless the stream has the rights of the attempt. The core reads with the present
 // rights, so a read can return a new node before the feeder has heard of them.
 func (h streamHost) checkRights(ctx context.Context) error {
-	now, err := sdk.Complete(h.feeder.Host).AwaitRights(ctx, h.feeder.reader, 0)
+	now, err := h.feeder.Host.AwaitRights(ctx, h.feeder.reader, 0)
 	switch {
 	case err != nil:
 		return err
@@ -51,7 +51,7 @@ func (h streamHost) checkRights(ctx context.Context) error {
 
 // checkHistory returns errScopeChanged if an event after a record calls for a gap.
 func (f *feeder) checkHistory(ctx context.Context, r rights.Record) error {
-	all, err := sdk.Complete(f.Host).AwaitStreams(ctx, 0)
+	all, err := f.Host.AwaitStreams(ctx, 0)
 	if err == nil && rights.Decide(r.Version, nil, rights.OfAccount(all, f.account.ID, r.Paths)).Gap {
 		return errScopeChanged
 	}

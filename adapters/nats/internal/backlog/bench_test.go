@@ -16,7 +16,7 @@ const benchmarkChanges = 200_000
 
 // listHost has a change log in memory, which costs almost nothing to read.
 type listHost struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	log []sdk.Transaction
 }
 

@@ -15,7 +15,7 @@ import (
 
 // longLog is a host whose change log has a change of the team at some zxids, and changes of other teams at all others.
 type longLog struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	last   int64
 	ofTeam func(zxid int64) bool
 	jumps  bool  // no transaction has a zxid just before the last

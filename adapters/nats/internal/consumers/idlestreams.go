@@ -29,7 +29,7 @@ type IdleStreams struct {
 	searched map[string]time.Time // when each account has last searched without success
 }
 
-// IsStreamLimit reports whether sdk.StreamKeeper.StreamOf has failed at a limit on the number of streams. Only the code and
+// IsStreamLimit reports whether sdk.Host.StreamOf has failed at a limit on the number of streams. Only the code and
 // the text of an error reach a plugin.
 func IsStreamLimit(err error) bool {
 	return errors.Is(err, sdk.CodeBadArguments) && (isUsersLimit(err) || strings.Contains(err.Error(), " streams of accounts"))
@@ -120,7 +120,7 @@ func (i *IdleStreams) inspect(ctx context.Context, s Stream) (finished, forLong 
 
 // remove lets a stream ask for its own removal. The server refuses that unless the stream comes back on demand.
 func (i *IdleStreams) remove(ctx context.Context, s Stream, forLong bool) error {
-	own, err := sdk.Complete(i.Inspector.Host).StreamOf(ctx, s.Reader, false)
+	own, err := i.Inspector.Host.StreamOf(ctx, s.Reader, false)
 	if err != nil {
 		return err
 	}

@@ -156,12 +156,12 @@ func (in *Inspector) inspect(ctx context.Context, s Stream, stream jetstream.Str
 		s.Reader, ended = in.Token(ctx) // the publisher reports a token that has ended
 	}
 	if in.Host != nil && ended == nil {
-		rights, _ = sdk.Complete(in.Host).AwaitRights(ctx, s.Reader, 0) // a host without accounts has none
+		rights, _ = in.Host.AwaitRights(ctx, s.Reader, 0) // a stream that has ended has none
 	}
 	var own ownStream
 	if s.ID != 0 {
 		own.account = s.Account
-		own.LoginStream, err = sdk.Complete(in.Host).StreamOf(ctx, s.Reader, false)
+		own.LoginStream, err = in.Host.StreamOf(ctx, s.Reader, false)
 	}
 	var declared map[string]declaration
 	if s.ID == 0 && in.Names != nil {

@@ -32,7 +32,7 @@ func (in *Inspector) sampleStream(ctx context.Context, s Stream, now reading, pr
 	if s.ID == 0 || state.Msgs < minSampled {
 		return sample{}
 	}
-	own, err := sdk.Complete(in.Host).StreamOf(ctx, s.Reader, false)
+	own, err := in.Host.StreamOf(ctx, s.Reader, false)
 	if err != nil || now.silent > 0 {
 		return previous
 	}

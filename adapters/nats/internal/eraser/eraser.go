@@ -178,10 +178,7 @@ func sweep(ctx context.Context, host sdk.Host, s stream) (err error) {
 	if first, err := s.firstZxid(ctx); err != nil || first > status.Floor {
 		return err
 	}
-	snapshot, err := sdk.Complete(host).Snapshot(ctx, "/")
-	if errors.Is(err, sdk.CodeUnimplemented) {
-		return nil
-	}
+	snapshot, err := host.Snapshot(ctx, "/")
 	if err != nil {
 		return fmt.Errorf("snapshot: %w", err)
 	}

@@ -25,7 +25,7 @@ func check(t *testing.T, err error) {
 
 // closingHost has a change log in which the zxid 2n-1 creates the node /n, and the zxid 2n closes it.
 type closingHost struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	nodes int64
 }
 

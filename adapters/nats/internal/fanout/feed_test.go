@@ -17,7 +17,7 @@ import (
 
 // member is a host whose transaction n changes paths[n-1]. It also has one login, and the subscriptions of one account.
 type member struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	t   *testing.T
 	hub *Hub
 

@@ -40,7 +40,7 @@ type Login struct {
 
 // Fence holds the logins of one member. Many goroutines use it at once.
 type Fence struct {
-	host    sdk.CompleteHost
+	host    sdk.Host
 	checks  atomic.Uint64 // how many have begun
 	synced  atomic.Uint64 // the member has applied what was committed before so many checks
 	version atomic.Uint64 // of the streams at the last complete check
@@ -50,7 +50,7 @@ type Fence struct {
 }
 
 // New returns the fence of a member.
-func New(host sdk.Host) *Fence { return &Fence{host: sdk.Complete(host), logins: map[*Login]bool{}} }
+func New(host sdk.Host) *Fence { return &Fence{host: host, logins: map[*Login]bool{}} }
 
 // Add returns nil if a login may read its stream, and includes it in the checks until Remove. It waits until the member has
 // caught up with the last check.

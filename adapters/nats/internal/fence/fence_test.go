@@ -12,7 +12,7 @@ import (
 
 // member gives every login the stream that it has last heard of.
 type member struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	applied, committed int64
 	cutOff             bool
 }

@@ -71,12 +71,12 @@ func (u *updater) startAt(zxid int64) error {
 // scan sets u.start, and visits each node of the subtree as it was at that zxid or later. It prefers a snapshot
 // from the core.
 func (u *updater) scan(ctx context.Context, visit visitFunc) error {
-	snapshot, err := sdk.Complete(u.host).Snapshot(ctx, u.root)
+	snapshot, err := u.host.Snapshot(ctx, u.root)
 	switch {
 	case err == nil:
 		return errors.Join(u.scanSnapshot(ctx, snapshot, visit), snapshot.Close())
 	case errors.Is(err, sdk.CodeNoNode):
-	case !errors.Is(err, sdk.CodeUnimplemented) && !errors.Is(err, sdk.CodeNoAuth):
+	case !errors.Is(err, sdk.CodeNoAuth):
 		return fmt.Errorf("snapshot: %w", err)
 	}
 	return u.scanTree(ctx, visit)

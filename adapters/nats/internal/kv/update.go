@@ -145,9 +145,9 @@ func (u *updater) applyACL(ctx context.Context, key string, zxid int64, c *sdk.C
 // readNode returns the current state of a node and the current zxid. The node is nil if it does not exist, or if the adapter
 // may not read it.
 func readNode(ctx context.Context, host sdk.Host, path string) (*sdk.Change, int64, error) {
-	snapshot, err := sdk.Complete(host).Snapshot(ctx, path)
+	snapshot, err := host.Snapshot(ctx, path)
 	switch {
-	case errors.Is(err, sdk.CodeNoNode), errors.Is(err, sdk.CodeUnimplemented), errors.Is(err, sdk.CodeNoAuth):
+	case errors.Is(err, sdk.CodeNoNode), errors.Is(err, sdk.CodeNoAuth):
 		return nil, 0, nil
 	case err != nil:
 		return nil, 0, fmt.Errorf("snapshot: %w", err)

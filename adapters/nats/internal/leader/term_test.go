@@ -31,7 +31,7 @@ type crew struct {
 // seat is the server, the stream and the tree as one member sees them.
 type seat struct {
 	jetstream.JetStream
-	sdk.Host
+	sdk.UnimplementedHost
 	crew *crew
 	id   string
 }

@@ -14,7 +14,7 @@ import (
 
 // server is a host that a test can suspend.
 type server struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	members        int
 	suspended      atomic.Bool
 	state, adapter sdk.OutageSignal

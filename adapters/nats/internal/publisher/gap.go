@@ -164,8 +164,8 @@ func (f *follower) openSnapshot(ctx context.Context) (sdk.Snapshot, error) {
 	if !f.Snapshots {
 		return nil, nil
 	}
-	snapshot, err := sdk.Complete(f.Host).Snapshot(ctx, f.Filter.Root())
-	if errors.Is(err, sdk.CodeUnimplemented) || errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
+	snapshot, err := f.Host.Snapshot(ctx, f.Filter.Root())
+	if errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
 		return nil, nil
 	}
 	if err != nil {

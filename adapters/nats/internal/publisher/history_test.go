@@ -12,7 +12,7 @@ import (
 
 // fakeLeader is a host that only reports the zxid of a leader.
 type fakeLeader struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	zxid atomic.Int64
 }
 

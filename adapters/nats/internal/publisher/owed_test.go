@@ -16,7 +16,7 @@ import (
 
 // lateWriter is a host that applies transaction 6 just before it opens a snapshot. It is also the feed and the snapshot.
 type lateWriter struct {
-	sdk.Host
+	sdk.UnimplementedHost
 	last int64
 }
 

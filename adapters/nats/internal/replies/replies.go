@@ -40,7 +40,7 @@ type Reply struct {
 
 // Begin returns the memory of a new reply, which the caller must free.
 func (m Memory) Begin() *Reply {
-	hold := sdk.Admit(nil, "", "", nil).Hold()
+	hold := sdk.UnimplementedHost{}.Admit("", "", nil).Hold()
 	if m.Budget != nil {
 		account := m.Budget.Open("", nil)
 		account.SetUser(m.User)

@@ -87,7 +87,7 @@ func (s *sharedPurge) step(ctx context.Context) (finished bool, err error) {
 		finished = idle || published > s.until
 	}
 	// The rights are read after the end of the stream, so no message up to that end is from after the removal of a space.
-	anonymous, err := sdk.Complete(s.Host).AwaitRights(ctx, nil, 0)
+	anonymous, err := s.Host.AwaitRights(ctx, nil, 0)
 	if err != nil {
 		return false, fmt.Errorf("spaces: %w", err)
 	}

@@ -116,7 +116,7 @@ func (h *handler) serve(body []byte, kind sdk.OpKind) (a response, result sdk.Re
 		return a, result, &failure{sdk.CodeAuthRequired, hiddenData}
 	}
 	if kind != sdk.OpSetData && (q.Sync == nil || *q.Sync) {
-		if err := sdk.Complete(h.host).Sync(h.ctx); err != nil {
+		if err := h.host.Sync(h.ctx); err != nil {
 			return a, result, h.failureOf(err)
 		}
 	}

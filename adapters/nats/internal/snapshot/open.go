@@ -51,7 +51,7 @@ func (c *Config) open(ctx context.Context, path string) (*reader, error) {
 	if sdk.Below(c.Root, path) {
 		path = c.Root
 	}
-	source, err := sdk.Complete(c.Host).Snapshot(ctx, path)
+	source, err := c.Host.Snapshot(ctx, path)
 	if err != nil {
 		return nil, err
 	}

@@ -6,19 +6,23 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// As returns a host whose sessions, feeds and snapshots have the identities that login returns when they are opened. It has
-// no other capability but Sync, because those ignore the login.
+// As returns a host whose sessions, feeds and snapshots have the identities that login returns when they are opened. Of
+// the other methods it has only Status and Sync, because the rest ignore the login.
 func As(host sdk.Host, login func(context.Context) ([]sdk.Identity, error)) sdk.Host {
-	return inside{host, login}
+	return inside{Host: host, login: login}
 }
 
 type inside struct {
-	sdk.Host
+	sdk.UnimplementedHost
+	Host  sdk.Host
 	login func(context.Context) ([]sdk.Identity, error)
 }
 
-// Sync implements sdk.Syncer. It shows nothing, so it needs no login.
-func (h inside) Sync(ctx context.Context) error { return sdk.Complete(h.Host).Sync(ctx) }
+// Status implements sdk.Host.
+func (h inside) Status(ctx context.Context) (sdk.Status, error) { return h.Host.Status(ctx) }
+
+// Sync implements sdk.Host. It shows nothing, so it needs no login.
+func (h inside) Sync(ctx context.Context) error { return h.Host.Sync(ctx) }
 
 // Open implements sdk.Host.
 func (h inside) Open(ctx context.Context, login sdk.Login) (_ sdk.Session, err error) {
@@ -36,14 +40,14 @@ func (h inside) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error
 		return nil, err
 	}
 	want.Patient = true // the adapter follows the outages itself
-	return sdk.Complete(h.Host).FollowAs(ctx, who, want)
+	return h.Host.FollowAs(ctx, who, want)
 }
 
-// Snapshot implements sdk.Snapshotter.
+// Snapshot implements sdk.Host.
 func (h inside) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
 	who, err := h.login(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return sdk.Complete(h.Host).SnapshotAs(ctx, who, path)
+	return h.Host.SnapshotAs(ctx, who, path)
 }

@@ -7,14 +7,25 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Hide returns a host whose feeds and snapshots leave out the nodes of spaces. Its sessions are those of host. It has no
-// other capability but Sync, because another could show those nodes.
-func Hide(host sdk.Host) sdk.Host { return outside{host} }
+// Hide returns a host whose feeds and snapshots leave out the nodes of spaces. Its sessions are those of host. Of the
+// other methods it has only Status and Sync, because another could show those nodes.
+func Hide(host sdk.Host) sdk.Host { return outside{Host: host} }
 
-type outside struct{ sdk.Host }
+type outside struct {
+	sdk.UnimplementedHost
+	Host sdk.Host
+}
 
-// Sync implements sdk.Syncer.
-func (o outside) Sync(ctx context.Context) error { return sdk.Complete(o.Host).Sync(ctx) }
+// Open implements sdk.Host.
+func (o outside) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	return o.Host.Open(ctx, login)
+}
+
+// Status implements sdk.Host.
+func (o outside) Status(ctx context.Context) (sdk.Status, error) { return o.Host.Status(ctx) }
+
+// Sync implements sdk.Host.
+func (o outside) Sync(ctx context.Context) error { return o.Host.Sync(ctx) }
 
 func inSpace(c sdk.Change) bool { return c.InSpace }
 
@@ -62,9 +73,9 @@ func Shortened(from sdk.Feed, zxid int64) bool {
 	return hides && f.shortened == zxid
 }
 
-// Snapshot implements sdk.Snapshotter.
+// Snapshot implements sdk.Host.
 func (o outside) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
-	all, err := sdk.Complete(o.Host).Snapshot(ctx, path)
+	all, err := o.Host.Snapshot(ctx, path)
 	if err != nil {
 		return nil, err
 	}

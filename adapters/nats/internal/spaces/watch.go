@@ -2,7 +2,6 @@ package spaces
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -11,20 +10,18 @@ import (
 const retryDelay = time.Second // after the host has not told its spaces
 
 // Whenever calls start with the rights of a client without a login, which leave out the spaces. Whenever they change, it
-// stops what has started and calls start again, in a goroutine that ends with ctx or stop. A host without accounts gives the
-// zero rights.
+// stops what has started and calls start again, in a goroutine that ends with ctx or stop.
 func Whenever(ctx context.Context, host sdk.Host, start func(anonymous sdk.Rights) (stop func())) (stop func()) {
-	accounts := sdk.Complete(host)
-	known, _ := accounts.AwaitRights(ctx, nil, 0) // after an error the goroutine asks again
+	known, _ := host.AwaitRights(ctx, nil, 0) // after an error the goroutine asks again
 	stopPart := start(known)
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for {
-			rights, err := accounts.AwaitRights(ctx, nil, known.Version)
+			rights, err := host.AwaitRights(ctx, nil, known.Version)
 			switch {
-			case ctx.Err() != nil, errors.Is(err, sdk.CodeUnimplemented):
+			case ctx.Err() != nil:
 				return
 			case err == nil:
 				stopPart()

@@ -79,7 +79,7 @@ func (c *Carrier) Run(ctx context.Context, host sdk.Host, who []sdk.Identity, pu
 }
 
 func (c *Carrier) takeTurn(ctx context.Context, host sdk.Host, who []sdk.Identity, publish Publish) (int, error) {
-	paths, err := sdk.Complete(host).AwaitRights(ctx, who, 0)
+	paths, err := host.AwaitRights(ctx, who, 0)
 	if err != nil {
 		return 0, err
 	}
@@ -87,7 +87,7 @@ func (c *Carrier) takeTurn(ctx context.Context, host sdk.Host, who []sdk.Identit
 	var watching sync.WaitGroup
 	defer func() { end(nil); watching.Wait() }()
 	watching.Go(func() {
-		_, err := sdk.Complete(host).AwaitRights(ctx, who, paths.Version)
+		_, err := host.AwaitRights(ctx, who, paths.Version)
 		end(cmp.Or(err, errOtherRights))
 	})
 	n, err := publish(ctx, Turn{newCheckedHost(ctx, end, host, who, paths), c, rights.OfToken(who, paths), end, &watching})

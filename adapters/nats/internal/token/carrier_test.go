@@ -10,7 +10,7 @@ import (
 
 // teamHost lets a token read two subtrees of /red, and records the last request for a snapshot.
 type teamHost struct {
-	sdk.CompleteHost
+	sdk.UnimplementedHost
 	who  []sdk.Identity
 	path string
 }
@@ -34,7 +34,7 @@ func TestPublisherAsksForItsOwnSnapshotOfTheReadableSubtree(t *testing.T) {
 	for asked, want := range map[string]string{"/": "/red", "/red/a": "/red/a"} {
 		host := new(teamHost)
 		_, err := new(Carrier).Run(t.Context(), host, []sdk.Identity{ann}, func(ctx context.Context, turn Turn) (int, error) {
-			_, err := sdk.Complete(turn.Host).Snapshot(ctx, asked)
+			_, err := turn.Host.Snapshot(ctx, asked)
 			return 0, err
 		})
 		if err != nil || host.path != want || !slices.Equal(host.who, []sdk.Identity{ann, ownReader}) {

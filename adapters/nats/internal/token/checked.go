@@ -17,7 +17,7 @@ var ownReader = sdk.Identity{Scheme: sdk.SchemeFrontend, ID: "nats"}
 // hidden, unless the stream has the version of the new rights.
 type checkedHost struct {
 	sdk.Host // from spaces.As
-	whole    sdk.CompleteHost
+	whole    sdk.Host
 	who      []sdk.Identity
 	paths    sdk.Rights
 	changes  atomic.Uint64 // sdk.Rights.Changes at the last check
@@ -27,7 +27,7 @@ type checkedHost struct {
 
 func newCheckedHost(turn context.Context, end context.CancelCauseFunc, whole sdk.Host, who []sdk.Identity, paths sdk.Rights) *checkedHost {
 	as := spaces.As(whole, func(context.Context) ([]sdk.Identity, error) { return who, nil })
-	h := &checkedHost{Host: as, whole: sdk.Complete(whole), who: who, paths: paths, turn: turn, end: end}
+	h := &checkedHost{Host: as, whole: whole, who: who, paths: paths, turn: turn, end: end}
 	h.changes.Store(paths.Changes)
 	return h
 }
@@ -59,7 +59,7 @@ func (h *checkedHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed,
 	return checkedFeed{feed, h}, nil
 }
 
-// Snapshot implements sdk.Snapshotter.
+// Snapshot implements sdk.Host.
 func (h *checkedHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
 	if top := spaces.Top(spaces.Readable(h.paths)); sdk.Below(top, path) {
 		path = top

@@ -10,7 +10,7 @@ import (
 
 // changingHost has a feed that returns one transaction for each read, and rights that the test sets.
 type changingHost struct {
-	sdk.CompleteHost
+	sdk.UnimplementedHost
 	rights sdk.Rights
 }
 

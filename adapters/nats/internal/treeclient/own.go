@@ -54,9 +54,6 @@ func WithoutIdentity(host sdk.Host) sdk.Host {
 	return host
 }
 
-// WrappedHost implements sdk.HostWrapper.
-func (h *OwnHost) WrappedHost() sdk.Host { return h.Host }
-
 // Close stops waiting for the identity. It leaves the sessions open.
 func (h *OwnHost) Close() {
 	h.end()

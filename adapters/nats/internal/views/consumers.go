@@ -9,7 +9,7 @@ import (
 
 // consumerViewer returns whose consumers the login may list and remove now.
 func (w *view) consumerViewer(ctx context.Context) (consumers.Viewer, error) {
-	rights, err := sdk.Complete(w.Config.Host).AwaitRights(ctx, w.host.who, 0)
+	rights, err := w.Config.Host.AwaitRights(ctx, w.host.who, 0)
 	if err != nil {
 		return consumers.Viewer{}, err
 	}

@@ -13,11 +13,12 @@ import (
 
 var errRightsChanged = errors.New("the rights of the account have changed: ask again")
 
-// loginHost is a host whose sessions, feeds and snapshots have the identities of one login. It is no sdk.HostWrapper,
-// because the other capabilities ignore that login.
+// loginHost is a host whose sessions, feeds and snapshots have the identities of one login. It does not embed Host,
+// because the other methods ignore that login.
 type loginHost struct {
-	sdk.Host
-	who []sdk.Identity
+	sdk.UnimplementedHost
+	Host sdk.Host
+	who  []sdk.Identity
 
 	sessions atomic.Pointer[sdk.ReopeningCaller] // for readableAt; nil until the view answers requests
 
@@ -27,8 +28,11 @@ type loginHost struct {
 	ofState  period // also ends when a space is added or removed
 }
 
-// Sync implements sdk.Syncer. It shows nothing, so it needs no login.
-func (h *loginHost) Sync(ctx context.Context) error { return sdk.Complete(h.Host).Sync(ctx) }
+// Status implements sdk.Host.
+func (h *loginHost) Status(ctx context.Context) (sdk.Status, error) { return h.Host.Status(ctx) }
+
+// Sync implements sdk.Host. It shows nothing, so it needs no login.
+func (h *loginHost) Sync(ctx context.Context) error { return h.Host.Sync(ctx) }
 
 // period is a context that begins again after each end. It needs the lock of its owner.
 type period struct {
@@ -66,7 +70,7 @@ func (h *loginHost) knownState() (readrights.State, context.Context) {
 // awaitRights returns when the rights of the login or the spaces differ from the known ones, and so at once at first.
 func (h *loginHost) awaitRights(ctx context.Context) (sdk.Rights, error) {
 	before, _ := h.knownState()
-	now, err := readrights.Await(ctx, sdk.Complete(h.Host), h.who, before)
+	now, err := readrights.Await(ctx, h.Host, h.who, before)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.known = now
@@ -86,7 +90,7 @@ func (h *loginHost) KnownRights() (rights sdk.Rights, outdated <-chan struct{}) 
 
 // CurrentRights implements fanout.Login.
 func (h *loginHost) CurrentRights(ctx context.Context) (sdk.Rights, error) {
-	return sdk.Complete(h.Host).AwaitRights(ctx, h.who, 0)
+	return h.Host.AwaitRights(ctx, h.who, 0)
 }
 
 // followRights returns when the login or ctx ends.
@@ -106,16 +110,16 @@ func (h *loginHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, err
 // Follow implements sdk.Host.
 func (h *loginHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
 	want.Patient = true // the embedded server disconnects the clients in an outage
-	return sdk.Complete(h.Host).FollowAs(ctx, h.who, want)
+	return h.Host.FollowAs(ctx, h.who, want)
 }
 
-// Snapshot implements sdk.Snapshotter.
+// Snapshot implements sdk.Host.
 func (h *loginHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
 	rights, err := h.readableAt(ctx, path)
 	if err != nil {
 		return nil, err
 	}
-	s, err := sdk.Complete(h.Host).SnapshotAs(ctx, h.who, path)
+	s, err := h.Host.SnapshotAs(ctx, h.who, path)
 	if err != nil {
 		return nil, err
 	}

@@ -26,12 +26,12 @@ type readable struct {
 // readableAt asks the host what the login may read at and below a path.
 func (h *loginHost) readableAt(ctx context.Context, path string) (readable, error) {
 	r := readable{path: path, period: h.currentPeriod()}
-	own, err := sdk.Complete(h.Host).AwaitRights(ctx, h.who, 0)
+	own, err := h.Host.AwaitRights(ctx, h.who, 0)
 	if err != nil {
 		return r, err
 	}
 	// A stranger's rights show the spaces. The removal of a space hides its earlier changes, even from its owner.
-	strangers, err := sdk.Complete(h.Host).AwaitRights(ctx, nil, 0)
+	strangers, err := h.Host.AwaitRights(ctx, nil, 0)
 	if err != nil {
 		return r, err
 	}

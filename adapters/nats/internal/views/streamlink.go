@@ -22,13 +22,13 @@ import (
 // readyTimeout is how long the requests of a login account wait for its stream. Later ones are refused until it is ready.
 const readyTimeout = time.Minute
 
-// streamOf returns the streams of the view's login. It has none without JetStream, or if the host keeps none.
+// streamOf returns the streams of the view's login. It has none without JetStream, or without the grant streams.
 func (w *view) streamOf(ctx context.Context, add bool) (sdk.LoginStream, error) {
 	if w.Consumers == nil {
 		return sdk.LoginStream{}, nil
 	}
-	s, err := sdk.Complete(w.Config.Host).StreamOf(ctx, w.host.who, add)
-	if !add && (errors.Is(err, sdk.CodeUnimplemented) || errors.Is(err, sdk.CodeNoAuth) && !errors.Is(err, sdk.ErrRevoked)) {
+	s, err := w.Config.Host.StreamOf(ctx, w.host.who, add)
+	if !add && errors.Is(err, sdk.CodeNoAuth) && !errors.Is(err, sdk.ErrRevoked) {
 		return s, nil
 	}
 	return s, err
@@ -198,7 +198,7 @@ func (w *view) streamUser() string {
 // consumers the login may see.
 func (w *view) visibleStreams(ctx context.Context, server *embedded.Server) ([]consumers.Stream, error) {
 	streams := w.SharedStream()
-	rights, err := sdk.Complete(w.Config.Host).AwaitRights(ctx, w.host.who, 0)
+	rights, err := w.Config.Host.AwaitRights(ctx, w.host.who, 0)
 	if err != nil || len(streams) == 0 {
 		return nil, err
 	}
@@ -211,7 +211,7 @@ func (w *view) visibleStreams(ctx context.Context, server *embedded.Server) ([]c
 	if err != nil || len(own.Visible) == 0 {
 		return streams, err
 	}
-	all, err := sdk.Complete(w.Config.Host).AwaitStreams(ctx, 0)
+	all, err := w.Config.Host.AwaitStreams(ctx, 0)
 	for _, s := range all.List {
 		if !slices.Contains(own.Visible, s.ID) {
 			continue
@@ -228,8 +228,8 @@ func (w *view) visibleStreams(ctx context.Context, server *embedded.Server) ([]c
 // followStreams tells the views of each change of the accounts' streams, until Close.
 func (v *Views) followStreams() {
 	for known := uint64(0); v.life.Err() == nil; {
-		all, err := sdk.Complete(v.config.Host).AwaitStreams(v.life, known)
-		if errors.Is(err, sdk.CodeUnimplemented) || errors.Is(err, sdk.CodeNoAuth) {
+		all, err := v.config.Host.AwaitStreams(v.life, known)
+		if errors.Is(err, sdk.CodeNoAuth) {
 			return
 		} else if err != nil {
 			sleep.For(v.life, checkInterval)

@@ -94,9 +94,7 @@ func New(c Config, server *embedded.Server) *Views {
 // Admit implements embedded.Accounts. The client gets every change that its member applies after Admit has returned.
 func (v *Views) Admit(ctx context.Context, client uint64, c sdk.Credentials, enter func(*embedded.LoginAccount)) error {
 	who, err := sdk.LogIn(ctx, v.config.Host, c)
-	if errors.Is(err, sdk.CodeUnimplemented) {
-		return sdk.ErrNoAccount
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	w, err := v.joinWhenRoom(ctx, who, client)

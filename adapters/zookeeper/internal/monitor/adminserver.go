@@ -28,7 +28,7 @@ type adminCommand struct {
 	short  string // the four-letter word that is another name for it
 	answer func(*adminReport) map[string]any
 	always bool // is answered even while the host does not serve
-	lists  bool // lists all sessions, which needs an sdk.Inspector
+	lists  bool // lists all sessions
 }
 
 var adminCommands = map[string]adminCommand{
@@ -82,10 +82,7 @@ func (a Admin) Answer(ctx context.Context, host sdk.Host, name string) (map[stri
 		first.listing.Lock()
 		defer first.listing.Unlock()
 		var err error
-		r.sessions, err = sdk.Complete(host).Sessions(ctx)
-		if errors.Is(err, sdk.CodeUnimplemented) {
-			return nil, unknownCommand(name)
-		}
+		r.sessions, err = host.Sessions(ctx)
 		if err != nil {
 			return nil, err
 		}

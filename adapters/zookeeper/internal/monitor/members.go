@@ -82,7 +82,7 @@ func (r *report) memb() {
 
 // fetchLevels asks the members for their feature levels, if the host can.
 func (r *report) fetchLevels(ctx context.Context, host sdk.Host) {
-	r.levels = sdk.Complete(host).FeatureLevels(ctx)
+	r.levels = host.FeatureLevels(ctx)
 }
 
 // fetchMembers asks the members for their states and feature levels, if the host can.
@@ -90,5 +90,5 @@ func (r *report) fetchMembers(ctx context.Context, host sdk.Host) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	asking.Go(func() { r.fetchLevels(ctx, host) })
-	r.states = sdk.Complete(host).MemberStates(ctx)
+	r.states = host.MemberStates(ctx)
 }

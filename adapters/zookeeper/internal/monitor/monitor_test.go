@@ -26,7 +26,7 @@ func (fixedPort) Listening() (string, time.Time) { return "127.0.0.1:2181", time
 func (p fixedPort) Connections() []*stats.Conn   { return p }
 
 // servingHost says that it serves, and can do nothing else.
-type servingHost struct{ sdk.Host }
+type servingHost struct{ sdk.UnimplementedHost }
 
 func (servingHost) Status(context.Context) (sdk.Status, error) { return sdk.Status{Serving: true}, nil }
 

@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,7 +18,7 @@ type word struct {
 	always       bool          // is answered even while the host does not serve
 	local        bool          // shows only that the process runs, so the host is not asked
 	resets       bool          // resets counters
-	lists        bool          // lists all sessions, which needs an sdk.Inspector and can take much memory and time
+	lists        bool          // lists all sessions, which can take much memory and time
 	levels       bool          // asks the other members for their feature levels
 	surveys      bool          // asks the other members for their states and feature levels
 	showsClients bool          // shows sessions or addresses, so it is off by default where clients must log in
@@ -137,9 +136,6 @@ func (m *Monitor) Answer(ctx context.Context, host sdk.Host, text string, asker 
 		defer m.listing.Unlock()
 		var err error
 		r.sessions, err = outsider.Host{Host: host}.Sessions(ctx) // a word has no login
-		if errors.Is(err, sdk.CodeUnimplemented) {
-			return fmt.Sprintf(notAllowed, text)
-		}
 		if err != nil {
 			return notServing
 		}
@@ -161,7 +157,7 @@ func (r *report) fetchStatus(ctx context.Context, host sdk.Host) {
 		return
 	}
 	// No member is in the state "unknown", so the call returns at once.
-	if outage, err := sdk.Complete(host).AwaitOutage(ctx, "unknown"); err == nil {
+	if outage, err := host.AwaitOutage(ctx, "unknown"); err == nil {
 		r.outage = outage
 	}
 }

@@ -35,7 +35,7 @@ var impure = []string{
 
 // rules are the import rules of the house, the narrow ones before the wide ones.
 var rules = []rule{
-	{rooms: []string{"sdk", "sdk/durable", "sdk/onethread", "sdk/simtest", "sdk/internal/outcome"}},
+	{rooms: []string{"sdk", "sdk/durable", "sdk/simtest", "sdk/internal/outcome"}},
 	{rooms: []string{"sdk/textfile", "sdk/digest"}, ours: []string{"sdk"}, others: []string{"golang.org/x/text/..."}},
 	{rooms: []string{"sdk/pemfile"}, ours: []string{"sdk/textfile"}},
 	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/usage", "sdk/wire/watchext"}, ours: []string{"sdk"}},
@@ -45,7 +45,7 @@ var rules = []rule{
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
 	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest"}},
 	{rooms: []string{"sdk/validators/schema/..."}, ours: []string{"sdk", "sdk/validators/..."}, others: everything},
-	{rooms: []string{"sdk/clienttest"}, ours: []string{"sdk/...", "core/...", "adapters/zookeeper"}},
+	{rooms: []string{"sdk/clienttest"}, ours: []string{"sdk/...", "core/...", "adapters/zookeeper", "plugins"}},
 	{rooms: []string{"sdk/history"}, ours: []string{"sdk"}, others: []string{"github.com/rogpeppe/go-internal/diff"}},
 	{rooms: []string{"sdk/recipes"}, ours: []string{"sdk", "sdk/client", "sdk/durable"}},
 	{rooms: []string{"sdk/mirror", "sdk/mirror/internal/asof"}, ours: []string{"sdk", "sdk/client", "sdk/mirror/internal/asof"}},

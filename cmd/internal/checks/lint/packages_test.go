@@ -21,6 +21,8 @@ type pkg struct {
 	TestGoFiles  []string
 	XTestGoFiles []string
 	Imports      []string
+	TestImports  []string
+	XTestImports []string
 }
 
 // room is the path within the module: "sdk/wire", "core".
@@ -37,7 +39,7 @@ func list(t *testing.T) []pkg {
 	if listed != nil {
 		return slices.Clone(listed)
 	}
-	cmd := exec.Command("go", "list", "-tags=slow", "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles,Imports", "./...")
+	cmd := exec.Command("go", "list", "-tags=slow", "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports", "./...")
 	cmd.Dir = root(t)
 	out, err := cmd.Output()
 	if err != nil {

@@ -8,20 +8,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/grove-coordination/grove/cmd/internal/checks/promised"
 )
 
-// publicAPI lists the packages that other programs are meant to import.
-var publicAPI = []string{
-	"sdk", "sdk/access", "sdk/client", "sdk/clienttest", "sdk/digest", "sdk/history", "sdk/recipes", "sdk/wire", // for clients
-	"sdk/abi", "sdk/guest", "sdk/validators", "sdk/validators/schema", // for validators
-	"sdk/budget", "sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", "sdk/simtest", "sdk/usage", // for frontends
-	"sdk/plugin/plugintest",               // for their tests
-	"sdk/mirror", "sdk/mirror/natsmirror", // for copies of a subtree
-	"cmd/embedded", "cmd/embedded/grovetest", // to embed a whole server
-	"core", "plugins", // to embed parts of one
-	"adapters/zookeeper", "adapters/zookeeper/kerberos", "adapters/zookeeper/sasl", // ZooKeeper's protocol for any host
-	"adapters/etcd", "adapters/etcd/snapshot", // etcd's protocol, likewise, and the files that it gives
-}
+// publicAPI lists the importable packages whose comments need no warning.
+var publicAPI = slices.Concat(promised.Packages, []string{
+	"sdk/abi", "sdk/digest", "sdk/plugin/pluginpb", "sdk/simtest", "sdk/usage", "sdk/wire", "core", "plugins",
+	"adapters/zookeeper", "adapters/zookeeper/kerberos", "adapters/zookeeper/sasl", "adapters/etcd", "adapters/etcd/snapshot",
+})
 
 // ownUse follows the name in the first sentence of every other importable package. Lists show only that sentence.
 const ownUse = ", which is for Grove's own use, "
@@ -52,6 +47,22 @@ func TestImportablePackagesArePublicOrSaySo(t *testing.T) {
 	}
 	for _, path := range missing {
 		t.Errorf("publicAPI lists %s, which no other module can import", path)
+	}
+}
+
+// People copy the examples with their tests, and the copies must compile with the next release.
+func TestExamplesImportOnlyPromisedPackages(t *testing.T) {
+	for _, p := range list(t) {
+		name, _ := room(p.ImportPath)
+		if !fits(name, []string{"examples/..."}) {
+			continue
+		}
+		for _, path := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
+			target, ours := room(path)
+			if ours && !fits(target, []string{"examples/..."}) && !slices.Contains(promised.Packages, target) {
+				t.Errorf("%s or its tests import %s, which is no promised package", name, target)
+			}
+		}
 	}
 }
 

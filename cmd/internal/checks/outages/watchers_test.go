@@ -161,7 +161,7 @@ var watchers = map[string]watcher{
 	},
 	"plugin with the signal": func(ctx context.Context, p *ports) (func() error, error) {
 		return func() error {
-			_, err := p.plugin.(sdk.OutageReporter).AwaitOutage(ctx, sdk.NoOutage)
+			_, err := p.plugin.AwaitOutage(ctx, sdk.NoOutage)
 			return err
 		}, nil
 	},

@@ -10,9 +10,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/checks/promised"
 )
 
 // The server takes the configuration file of the release, which has every key, and each key as an environment variable.
@@ -128,6 +132,7 @@ func TestSources(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, "examples", "benchmark")); err != nil { // a module that does not use Grove's packages
 		t.Fatal(err)
 	}
+	removeUnpromisedTests(t, filepath.Join(dir, "examples"))
 	source, err := filepath.Abs(today.source)
 	if err != nil {
 		t.Fatal(err)
@@ -140,6 +145,30 @@ func TestSources(t *testing.T) {
 	run(t, dir, "go", "test", "-tags", "slow", "./...")
 	testValidators(t, today, dir, "^TestVectors$")
 	conform(t, today, `{"listen": "127.0.0.1:0"}`, python(t, dir))
+}
+
+// removeUnpromisedTests deletes the tests of each example whose tests import a package that is not promised.
+func removeUnpromisedTests(t *testing.T, examples string) {
+	t.Helper()
+	imported := regexp.MustCompile(`"` + regexp.QuoteMeta(module) + `/([\w/]+)"`)
+	folders, err := filepath.Glob(filepath.Join(examples, "*"))
+	must(t, err)
+	for _, folder := range folders {
+		tests, err := filepath.Glob(filepath.Join(folder, "*_test.go"))
+		must(t, err)
+		unpromised := slices.ContainsFunc(tests, func(test string) bool {
+			text, err := os.ReadFile(test)
+			must(t, err)
+			return slices.ContainsFunc(imported.FindAllStringSubmatch(string(text), -1), func(found []string) bool {
+				return !slices.Contains(promised.Packages, found[1]) && !strings.HasPrefix(found[1], "examples/")
+			})
+		})
+		for _, test := range tests {
+			if unpromised {
+				must(t, os.Remove(test))
+			}
+		}
+	}
 }
 
 // python is the example of a frontend in Python.

@@ -25,8 +25,8 @@ const (
 
 // Cluster is the part of core.Node that an Examiner uses.
 type Cluster interface {
-	sdk.Surveyor
-	sdk.Leveler
+	MemberStates(ctx context.Context) []sdk.MemberState
+	FeatureLevels(ctx context.Context) sdk.FeatureLevels
 	Status(ctx context.Context) (sdk.Status, error)
 	Access(ctx context.Context, by sdk.Operator, request access.Request) (access.Reply, error)
 	VitalsOf(ctx context.Context, member string) ([]byte, error)

@@ -80,7 +80,7 @@ func (m mirror) follow(ctx context.Context, host sdk.Host) error {
 	}
 	var feed sdk.Feed
 	if m == "ends" {
-		feed, err = host.(sdk.IdentityReader).FollowAs(ctx, nil, want)
+		feed, err = host.FollowAs(ctx, nil, want)
 	} else {
 		feed, err = host.Follow(ctx, want)
 	}
@@ -95,7 +95,7 @@ func (m mirror) follow(ctx context.Context, host sdk.Host) error {
 }
 
 func readSnapshot(ctx context.Context, host sdk.Host, root string) (zxid int64, err error) {
-	snapshot, err := host.(sdk.Snapshotter).Snapshot(ctx, root)
+	snapshot, err := host.Snapshot(ctx, root)
 	if err != nil {
 		return 0, err
 	}

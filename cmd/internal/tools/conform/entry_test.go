@@ -12,7 +12,7 @@ import (
 
 func TestProgramGetsTheNameAndGrantsOfItsEntry(t *testing.T) {
 	use := func(ctx context.Context, tried *trial) error {
-		host := sdk.Complete(tried.witness)
+		host := tried.witness
 		if status, err := host.Status(ctx); status.Frontend != "door" {
 			t.Errorf("the name is %q, %v", status.Frontend, err)
 		}

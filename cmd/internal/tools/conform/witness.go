@@ -16,7 +16,7 @@ import (
 // where the program follows, in whose name it reads, and whether it has logged in.
 type witness struct {
 	*sdktest.Faults
-	core   sdk.CompleteHost // without faults, for the witness's own reads
+	core   sdk.Host // without faults, for the witness's own reads
 	safety *safety
 
 	mu       sync.Mutex // guards what follows
@@ -28,7 +28,7 @@ type witness struct {
 }
 
 func newWitness(host sdk.Host, safety *safety) *witness {
-	return &witness{Faults: sdktest.NewFaults(host), core: sdk.Complete(host), safety: safety}
+	return &witness{Faults: sdktest.NewFaults(host), core: host, safety: safety}
 }
 
 func (w *witness) sessions() int { return w.Counts().Sessions }
@@ -56,7 +56,7 @@ func (w *witness) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 	return w.Faults.Follow(ctx, want)
 }
 
-// FollowAs implements sdk.IdentityReader.
+// FollowAs implements sdk.Host.
 func (w *witness) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
 	w.noteFollow(ctx, want, func(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
 		return w.core.FollowAs(ctx, who, want)
@@ -72,13 +72,13 @@ func (w *witness) noteFollow(ctx context.Context, want sdk.Following, open feedO
 	w.follows = append(w.follows, request)
 }
 
-// Snapshot implements sdk.Snapshotter.
+// Snapshot implements sdk.Host.
 func (w *witness) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
 	w.readsAll.Store(true)
 	return w.see(w.Faults.Snapshot(ctx, path))
 }
 
-// SnapshotAs implements sdk.IdentityReader.
+// SnapshotAs implements sdk.Host.
 func (w *witness) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
 	return w.see(w.Faults.SnapshotAs(ctx, who, path))
 }
@@ -107,7 +107,7 @@ func (s seenSnapshot) Next(ctx context.Context, dst []sdk.Change) (int, error) {
 	return n, err
 }
 
-// LogIn implements sdk.Authenticator.
+// LogIn implements sdk.Host.
 func (w *witness) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
 	w.safety.noteLogIn(c)
 	who, err := w.Faults.LogIn(ctx, c)

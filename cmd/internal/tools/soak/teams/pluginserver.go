@@ -108,7 +108,7 @@ func (c *pluginClient) follow(ctx context.Context, pattern string) error {
 	if err != nil {
 		return err
 	}
-	feed, err := sdk.Complete(c.host).FollowAs(ctx, c.who, sdk.Following{From: status.Last, Paths: []string{pattern}})
+	feed, err := c.host.FollowAs(ctx, c.who, sdk.Following{From: status.Last, Paths: []string{pattern}})
 	if err != nil {
 		return err
 	}
