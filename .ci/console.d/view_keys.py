@@ -113,10 +113,11 @@ def writes_keys(page: Page, api: Api) -> None:
     page.sees(".heading h1", "/etcd/app/50%25")
     page.open("/etcd/app")
     page.click("Delete")
-    page.sees("dialog .warning", "etcd's clients lose 3 keys")
+    page.sees("dialog .warning", "Clients of etcd lose 3 keys")
     page.click("Delete only this key", "dialog")
     page.finish("Delete key")
-    left = etcd(api, "kv/range", {"key": base64.b64encode(b"/app").decode(), "range_end": base64.b64encode(b"/apq").decode()})
+    start, end = (base64.b64encode(key).decode() for key in (b"/app", b"/apq"))
+    left = etcd(api, "kv/range", {"key": start, "range_end": end})
     assert [base64.b64decode(one["key"]) for one in left["kvs"]] == [b"/app/50%", b"/app/color"]
 
 

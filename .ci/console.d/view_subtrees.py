@@ -133,6 +133,7 @@ def moves(page: Page, api: Api) -> None:
     page.sees("dialog .error", "Not done: the plan has changed")
     page.sees(".preview", "create /there/late")
     page.picture("move")
+    assert not page.text("dialog p.warning"), "the transaction checks the ACLs too"
     page.finish("Move")
     page.sees(".heading", "there")
     assert not api.exists("/here") and api.entries("/there/late") == ["cdrwa world:anyone", "r sasl:grafana"]
@@ -145,7 +146,8 @@ def reverts(page: Page, api: Api) -> None:
     api.create("/release/db", "old\n")
     for i in range(20):
         api.set("/release", str(i))
-    api.send("POST", "multi", {"ops": [{"op": "set", "path": "/release/db", "data": "new\n"}, {"op": "create", "path": "/release/x"}]})
+    ops = [{"op": "set", "path": "/release/db", "data": "new\n"}, {"op": "create", "path": "/release/x"}]
+    api.send("POST", "multi", {"ops": ops})
     page.open("/release")
     page.click("Transactions of the subtree")
     page.click("Earlier transactions")

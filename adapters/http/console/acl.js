@@ -75,16 +75,17 @@ async function create(path, data, acl, checks = []) {
 
 /** Lets the user create a node below a parent, which begins with the ACL of its parent. The promise has its path, or "". */
 export async function createChild(parent, suggested = "") {
-  const { acl } = await api.get("acl", { path: parent, sync: true }), inherited = format(acl);
+  const { acl } = await api.get("acl", { path: parent }).catch((error) => (error.name === "NoAuth" ? { acl: [] } : Promise.reject(error)));
+  const inherited = format(acl);
   let created = "";
   await new Dialog(`New child of ${parent}`, "Create", [
     field("Name, or a path such as prod/db", "name", { required: true, autofocus: true, value: suggested }), field("Data", "data", { rows: 5 }),
     field("Permissions, at first those of the parent", "entries", { rows: 3, value: inherited }), help(),
   ], { wide: true }).run(async (dialog) => {
     const [name, data, entries] = ["name", "data", "entries"].map((key) => dialog.field(key).value), path = join(parent, name);
-    // Only the server can copy an ACL with a hidden hash, or knows the nearest parent of a longer path. A put does both.
-    const inherits = entries === inherited && (acl.some(hidesHash) || name.includes("/")), own = inherits ? undefined : parse(entries, acl);
-    await create(path, data, own, [{ op: "check", path: parent }]);
+    // Only the server can copy an ACL that it hides in part or in whole, or knows the nearest parent of a longer path. A put does both.
+    const inherits = entries === inherited && (acl.length === 0 || acl.some(hidesHash) || name.includes("/")), own = inherits ? undefined : parse(entries, acl);
+    await create(path, data, own, acl.length > 0 ? [{ op: "check", path: parent }] : []);
     created = path;
   });
   return created;

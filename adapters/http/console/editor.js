@@ -83,10 +83,11 @@ export class Editor {
   /** Follows a keystroke. What takes time waits for a pause. */
   typed() {
     if (this.code.value.length <= mostColored) this.check();
+    const compares = this.changes.hasChildNodes();
     clearTimeout(this.pause);
     this.pause = setTimeout(() => {
       if (!this.saving) this.check();
-      if (this.changes.hasChildNodes()) this.compare();
+      if (compares) this.compare();
     }, 500);
   }
 

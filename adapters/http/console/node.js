@@ -88,7 +88,7 @@ export class NodeView {
   /** Lets the user create a missing node, or a child of a node that exists. Among etcd's keys it creates a key. @param {string} path */
   async create(path) {
     let parent = path;
-    while (!await readIfExists(parent)) parent = parentOf(parent);
+    while (!await readIfExists(parent).catch(() => true)) parent = parentOf(parent);
     const rest = path.slice(join(parent, "").length), { key } = await keysAt(parent, true);
     const made = await (key === undefined ? createChild(parent, rest) : createKey(rest ? (await keysAt(path, true)).named : `${key}/`));
     if (made) location.hash = link(made);
@@ -122,7 +122,7 @@ export class NodeView {
       has("d") && path !== "/" && action("Move", () => copyTree(path, true).then(goTo)),
       has("d") && path !== "/" && action("Delete", () => deleteTree(path), { class: "danger" }));
     fill(this.view, this.heading(), this.summary, this.actions, this.hosts.view, this.content,
-      element("h2", {}, "History"), element("div", { class: "past" }, this.past, this.transactions), element("h2", {}, "Permissions"), this.whoCan.show(path, this.acl, caller),
+      element("h2", {}, "History"), element("div", { class: "past" }, this.transactions, this.past), element("h2", {}, "Permissions"), this.whoCan.show(path, this.acl, caller),
       element("h2", {}, "Rules"), this.ruleTable(), element("h2", {}, "Metadata"), this.metadata);
     this.showData(this.form || (text === null ? "hex" : !huge && isDocument(text) ? "json" : "text"));
     this.showHistory(has("w"));

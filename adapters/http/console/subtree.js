@@ -47,7 +47,7 @@ async function deletion({ paths, ephemerals, hidden }, { key, keys, more }) {
   for (const one of keys) if (one.lease) ephemerals.add(one.path);
   const [holder] = holders, [ephemeral] = ephemerals, lock = keys.find(isLock);
   const mark = (one) => (ephemerals.has(one) ? [" ", badge("warning", holders.has(one) ? "holds a lock" : "ephemeral")] : "");
-  return [(key === "" || keys.length > 0) && say("warning", key === "" && "This node holds etcd's keys. ", `etcd's clients lose ${more ? "at least " : ""}${count(keys.length, "key")}.`,
+  return [(key === "" || keys.length > 0) && say("warning", key === "" && "This node holds etcd's keys. ", `Clients of etcd lose ${more ? "at least " : ""}${count(keys.length, "key")}.`,
     lock && ` ${lock.key} belongs to a lock or an election: another client can then win while the holder still works.`),
     ephemeral && say("warning", `Running clients own ${count(ephemerals.size, "ephemeral node")} here, such as ${ephemeral}.`,
       holder && ` ${holder} holds a lock: another client can then take it while the holder still works.`),

@@ -88,7 +88,8 @@ func (im *Import) checkACL(ctx context.Context, path string) (sdk.Op, error) {
 }
 
 // checksStats reports whether the session may send sdk.OpCheckStat. A change of an ACL leaves no zxid in the node, so only
-// that operation of Keeper notices it. Reading Keeper's flags turns the operation on.
+// that operation of Keeper notices it. Reading Keeper's flags turns the operation on. A session in the server needs
+// no flags.
 func (im *Import) checksStats(ctx context.Context) bool {
 	var flags []byte
 	_ = timeout.Step(ctx, func(ctx context.Context) (err error) {
@@ -96,5 +97,6 @@ func (im *Import) checksStats(ctx context.Context) bool {
 		return err
 	})
 	const checkStatFlag = 0x80 >> 6
-	return len(flags) > 0 && flags[0]&checkStatFlag != 0
+	_, inServer := im.Client.(interface{ InServer() })
+	return inServer || len(flags) > 0 && flags[0]&checkStatFlag != 0
 }

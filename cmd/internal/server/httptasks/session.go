@@ -25,6 +25,9 @@ type session struct {
 	read   atomic.Int64
 }
 
+// InServer tells package dirimport that the session can send Keeper's operations.
+func (*session) InServer() {}
+
 // Do carries out one operation. Its error names the path.
 func (s *session) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 	result, err := s.caller.Do(ctx, op)
