@@ -1,8 +1,11 @@
 """Checks every view as the owner of a space of etcd's keys, which lies below a private node beside another team's."""
 
+import json
+
 from grove_api import Api, acl, wait
 from page import Keys, Page
-from view_access import buttons, log_in
+from view_access import buttons, log_in, row
+from view_consumers import ask_nats
 
 ANN = "ann:ann's"
 
@@ -134,4 +137,17 @@ def forgets_the_owner(page: Page, _: Api) -> None:
     page.sees(".progress", "You may read none of these keys")
 
 
-CHECKS = (begins_at_own_spaces, tells_who_can, finds_own_keys, shows_every_view, offers_rules_to_owners, forgets_the_owner)
+def names_consumers_of_a_user(page: Page, api: Api) -> None:
+    """The question before the removal of a user names the durable consumer that goes with it."""
+    request = json.dumps({"stream_name": "GROVE", "config": {"durable_name": "billing", "ack_policy": "explicit"}})
+    subject, login = "$JS.API.CONSUMER.DURABLE.CREATE.GROVE.billing", {"user": "bob", "pass": "bob's"}
+    wait(lambda: "error" not in ask_nats(api, subject, request, login), "the consumer exists")
+    log_in(page, "super", "admin")
+    page.open("users")
+    page.click("Remove", row("bob"))
+    page.sees("dialog .losses", '"billing" of bob')
+    page.finish("Remove")
+
+
+CHECKS = (begins_at_own_spaces, tells_who_can, finds_own_keys, shows_every_view, offers_rules_to_owners, forgets_the_owner,
+    names_consumers_of_a_user)  # fmt: skip

@@ -7,11 +7,12 @@ from grove_api import Api, wait
 from page import Page
 
 
-def ask_nats(api: Api, subject: str, body: str = "") -> str:
+def ask_nats(api: Api, subject: str, body: str = "", login: dict[str, str] | None = None) -> str:
     """Sends one request to the embedded NATS server, and returns the body of the reply."""
     port = int(api.told(r"nats://127\.0\.0\.1:(\d+)"))
     with socket.create_connection(("127.0.0.1", port), timeout=60) as conn, conn.makefile(encoding="utf8") as lines:
-        request = f'CONNECT {{"verbose":false}}\r\nSUB _INBOX.a 1\r\nPUB {subject} _INBOX.a {len(body)}\r\n{body}\r\n'
+        options = json.dumps({"verbose": False, **(login or {})})
+        request = f"CONNECT {options}\r\nSUB _INBOX.a 1\r\nPUB {subject} _INBOX.a {len(body)}\r\n{body}\r\n"
         conn.sendall(request.encode())
         for line in lines:
             if line.startswith("MSG"):
