@@ -1,5 +1,6 @@
 // Package core is one server of a cluster. [Node] wires the packages below it, and is the [sdk.Host] that frontends use. A
-// program that wants a whole server, with its ports, modules and NATS, imports cmd/embedded instead.
+// program that wants a whole server, with its ports, modules and NATS, imports cmd/embedded instead: no release
+// keeps this package or those below it compatible.
 //
 // The outcome of a write is known only from Apply, on the leader and on followers. DESIGN.md follows a write through the
 // files, and names the parts.

@@ -1,7 +1,5 @@
-// Package wasm, which is for Grove's own use, runs validators: it makes an [sdk.Validator] from a WebAssembly module.
+// Package wasm runs validators: it makes an [sdk.Validator] from a WebAssembly module.
 // Limits of fuel, memory and output hold whatever the module does.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Loading
 //

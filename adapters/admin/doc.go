@@ -1,4 +1,4 @@
-// Package admin, which is for Grove's own use, serves the health, metrics and state of a node over HTTP:
+// Package admin serves the health, metrics and state of a node over HTTP:
 //
 //	/healthz              200 while the process runs
 //	/readyz               200 and ok while the node serves clients, else 503 and the reason; then the members that are down or behind;
@@ -27,6 +27,4 @@
 // The pages get their content from the functions of [Config] and from [sdk.Host], on the goroutine of the request. Besides
 // the goroutines of net/http there is one, which stops the server when the context of Serve ends. Requests in progress then
 // have two seconds to finish.
-//
-// This package is importable only so that other parts of Grove can use it.
 package admin

@@ -11,26 +11,17 @@ import (
 // Copied is what both stores have at the end of a copy.
 type Copied = copier.Result
 
-// Copy copies the keys, history and leases of a running etcd to this frontend, with their revisions. It follows etcd until
-// stop is closed; with a nil channel it ends when it has caught up. It tells report of each step. It succeeds only if both
-// stores had the same keys at the end.
-func Copy(ctx context.Context, from, to grpc.ClientConnInterface, stop <-chan struct{}, report func(string)) (Copied, error) {
-	return (&copier.Copy{From: from, To: to, Stop: stop, Report: report}).Run(ctx)
-}
-
-// CopyWithUsers is [Copy] that also gives Grove the users and roles of etcd, with their passwords, and removes other users
-// and roles of the keys. If etcd asks for logins, its last step enables them. It needs etcd's role root.
-func CopyWithUsers(ctx context.Context, from, to grpc.ClientConnInterface, stop <-chan struct{}, report func(string)) (Copied, error) {
-	return (&copier.Copy{From: from, To: to, Stop: stop, Report: report, Users: true}).Run(ctx)
-}
-
-// CopyOptions says how [CopyWithOptions] works. The zero value copies the keys once.
+// CopyOptions says how [Copy] works. The zero value copies the keys once.
 type CopyOptions struct {
-	Users     bool         // as [CopyWithUsers]
+	// Users also gives Grove the users and roles of etcd, with their passwords, and removes other users and roles of the keys.
+	// If etcd asks for logins, the last step enables them. It needs etcd's role root.
+	Users bool
+
 	NoHistory bool         // Grove gets no earlier revisions
 	Report    func(string) // is told of each step, unless it is nil
 
-	// Stop is as for [Copy]. With Fence it interrupts the copy instead, which ends by itself.
+	// The copy follows etcd until Stop is closed. Without Stop, it ends when it has caught up. With Fence, Stop interrupts
+	// the copy instead, which ends by itself.
 	Stop <-chan struct{}
 
 	// Fence makes etcd refuse writes of keys as soon as Grove has caught up. The copy then calls Switch, unless that is nil. It
@@ -60,8 +51,9 @@ type CopyOptions struct {
 // Port says how a store's port for clients is protected.
 type Port = copier.Port
 
-// CopyWithOptions is [Copy] with options.
-func CopyWithOptions(ctx context.Context, from, to grpc.ClientConnInterface, o CopyOptions) (Copied, error) {
+// Copy copies the keys, history and leases of a running etcd to this frontend, with their revisions. It succeeds only if both
+// stores had the same keys at the end.
+func Copy(ctx context.Context, from, to grpc.ClientConnInterface, o CopyOptions) (Copied, error) {
 	return o.run(from, to).Run(ctx)
 }
 

@@ -33,11 +33,11 @@ func follow(t *testing.T, from, to *frontend) (finish func() (etcd.Copied, error
 	var err error
 	go func() {
 		defer close(ended)
-		copied, err = etcd.Copy(t.Context(), from.conn, to.conn, stop, func(step string) {
+		copied, err = etcd.Copy(t.Context(), from.conn, to.conn, etcd.CopyOptions{Stop: stop, Report: func(step string) {
 			if strings.HasPrefix(step, "following") {
 				close(following)
 			}
-		})
+		}})
 	}()
 	select {
 	case <-following:
@@ -65,7 +65,7 @@ func TestACopyKeepsRevisionsAndLeases(t *testing.T) {
 		expect(t, "a watch from before the copy", fmt.Sprint(to.watch(2).until(10)), fmt.Sprint(from.watch(2).until(10)))
 
 		from.put("/late", "", 0)
-		expect(t, "a second run", must(etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {})).Keys, 3)
+		expect(t, "a second run", must(etcd.Copy(t.Context(), from.conn, to.conn, etcd.CopyOptions{})).Keys, 3)
 		expect(t, "the next revision", to.put("/next", "", 0), 12)
 	})
 }
@@ -79,7 +79,7 @@ func TestACopyFindsWritesOfOtherClients(t *testing.T) {
 		from.put("/next", "", 0)
 		_, err := finish()
 		expect(t, "the error", fmt.Sprint(err), "Grove: another client has written to Grove")
-		if _, err = etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {}); !strings.Contains(fmt.Sprint(err), `Grove has "/queue" of`) {
+		if _, err = etcd.Copy(t.Context(), from.conn, to.conn, etcd.CopyOptions{}); !strings.Contains(fmt.Sprint(err), `Grove has "/queue" of`) {
 			t.Errorf("a second run ends with %v", err)
 		}
 	})
@@ -90,7 +90,7 @@ func TestACopySaysWhyItCannotContinue(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		from, to := twoStores(t)
 		again := func() string {
-			_, err := etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {})
+			_, err := etcd.Copy(t.Context(), from.conn, to.conn, etcd.CopyOptions{})
 			return fmt.Sprint(err)
 		}
 		expect(t, "the first run", again(), "<nil>")

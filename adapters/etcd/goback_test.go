@@ -38,7 +38,7 @@ func (m *lockedMove) start(options etcd.CopyOptions, switchTakes time.Duration) 
 		time.Sleep(switchTakes)
 		return nil
 	}
-	go func() { m.ended <- errOf(etcd.CopyWithOptions(m.from.t.Context(), m.source, m.to.conn, options)) }()
+	go func() { m.ended <- errOf(etcd.Copy(m.from.t.Context(), m.source, m.to.conn, options)) }()
 	<-switching
 }
 
@@ -135,14 +135,14 @@ func TestAMoveTakesNoUserFromBehindAnOpenFence(t *testing.T) {
 			return []byte(`{"etcdserver": "3.5.16", "etcdcluster": "3.5.0"}`), nil
 		}}
 		for _, run := range []string{"first", "second"} {
-			if _, err := etcd.CopyWithOptions(t.Context(), source, target, options); !strings.Contains(fmt.Sprint(err), "find out who") {
+			if _, err := etcd.Copy(t.Context(), source, target, options); !strings.Contains(fmt.Sprint(err), "find out who") {
 				t.Fatalf("the %s run ends with %v", run, err)
 			}
 		}
 		ours.must("root: login top")
 		expect(t, "Grove has the user", strings.Contains(ours.do("root: users"), "stranger"), false)
 		theirs.must("root: user-delete stranger")
-		expect(t, "the users of a run after its removal", must(etcd.CopyWithOptions(t.Context(), source, target, options)).Users, 2)
+		expect(t, "the users of a run after its removal", must(etcd.Copy(t.Context(), source, target, options)).Users, 2)
 	})
 }
 

@@ -109,7 +109,7 @@ func (f *frontend) compact(revision int64) {
 }
 
 func copyOnce(t *testing.T, from, to grpc.ClientConnInterface) (etcd.Copied, error) {
-	return etcd.CopyWithOptions(t.Context(), from, to, etcd.CopyOptions{})
+	return etcd.Copy(t.Context(), from, to, etcd.CopyOptions{})
 }
 
 func TestACopyBringsTheHistoryFromTheCompaction(t *testing.T) {
@@ -219,7 +219,7 @@ func TestACopyBringsDeepKeysAndSkipsHistory(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), `revision 4 has 9437190 bytes, most of them in "/large": raise etcd.max_request_bytes`) {
 			t.Errorf("the copy ends with %v", err)
 		}
-		must(etcd.CopyWithOptions(t.Context(), from.conn, to.conn, etcd.CopyOptions{NoHistory: true}))
+		must(etcd.Copy(t.Context(), from.conn, to.conn, etcd.CopyOptions{NoHistory: true}))
 		expect(t, "the keys without that revision", to.all(0), from.all(0))
 		_, err = copyOnce(t, to.conn, to.conn)
 		expect(t, "a copy to itself", fmt.Sprint(err), "both addresses lead to the same cluster")
@@ -240,7 +240,7 @@ func TestAFencedMoveLosesNoWriteAndNoLock(t *testing.T) {
 		}}
 		switched, ended := make(chan string), make(chan etcd.Copied)
 		go func() {
-			ended <- must(etcd.CopyWithOptions(t.Context(), source, to.conn, etcd.CopyOptions{Fence: true, Switch: func(context.Context) error {
+			ended <- must(etcd.Copy(t.Context(), source, to.conn, etcd.CopyOptions{Fence: true, Switch: func(context.Context) error {
 				switched <- to.all(0)
 				return nil
 			}}))
@@ -267,7 +267,7 @@ func TestAFailedMoveLiftsTheFence(t *testing.T) {
 			return nil
 		}}
 		never := func(context.Context) error { panic("the clients are sent to Grove") }
-		_, err := etcd.CopyWithOptions(t.Context(), source, to.conn, etcd.CopyOptions{Fence: true, Switch: never})
+		_, err := etcd.Copy(t.Context(), source, to.conn, etcd.CopyOptions{Fence: true, Switch: never})
 		expect(t, "the error", fmt.Sprint(err), "Grove: another client has written to Grove; etcd takes writes as before")
 		expect(t, "the alarm", source.fenced.Load(), nil)
 	})
@@ -287,14 +287,14 @@ func TestAMoveContinuesAfterTheFence(t *testing.T) {
 			return nil
 		}}
 		ctx, die := context.WithCancel(t.Context())
-		copied, err := etcd.CopyWithOptions(ctx, source, to.conn, etcd.CopyOptions{Fence: true, Switch: func(context.Context) error {
+		copied, err := etcd.Copy(ctx, source, to.conn, etcd.CopyOptions{Fence: true, Switch: func(context.Context) error {
 			die()
 			return nil
 		}})
 		expect(t, "the first run fails behind the fence", err != nil && copied.Fenced, true)
 		to.put("/new", "", 0)
 		othersStop := time.Now().Add(5 * time.Minute)
-		copied = must(etcd.CopyWithOptions(t.Context(), source, to.conn, etcd.CopyOptions{
+		copied = must(etcd.Copy(t.Context(), source, to.conn, etcd.CopyOptions{
 			Switch:  func(context.Context) error { stopped.Store(true); return nil },
 			Answers: func(context.Context, string) bool { return time.Now().Before(othersStop) },
 		}))
@@ -314,7 +314,7 @@ func TestAMoveKeepsTheLastRenewalAtEtcd(t *testing.T) {
 		lease, ended := from.grantFor(60), make(chan etcd.Copied)
 		from.put("/lock", "", lease)
 		go func() {
-			ended <- must(etcd.CopyWithOptions(t.Context(), &tapped{ClientConnInterface: from.conn}, to.conn, etcd.CopyOptions{Fence: true}))
+			ended <- must(etcd.Copy(t.Context(), &tapped{ClientConnInterface: from.conn}, to.conn, etcd.CopyOptions{Fence: true}))
 		}()
 		time.Sleep(40 * time.Second)
 		trusted := time.Now().Add(60 * time.Second)
@@ -335,9 +335,9 @@ func TestAMoveEndsItsHoldsWithoutEtcd(t *testing.T) {
 		from.put("/lock", "", from.grantFor(100))
 		ctx, die := context.WithCancel(t.Context())
 		options := etcd.CopyOptions{Fence: true, Switch: func(context.Context) error { die(); return nil }}
-		_, _ = etcd.CopyWithOptions(ctx, &tapped{ClientConnInterface: from.conn}, to.conn, options)
+		_, _ = etcd.Copy(ctx, &tapped{ClientConnInterface: from.conn}, to.conn, options)
 		from.stop()
-		if _, err := etcd.CopyWithOptions(t.Context(), from.conn, to.conn, options); !strings.Contains(fmt.Sprint(err), "no longer holds") {
+		if _, err := etcd.Copy(t.Context(), from.conn, to.conn, options); !strings.Contains(fmt.Sprint(err), "no longer holds") {
 			t.Errorf("the second run ends with %v", err)
 		}
 		time.Sleep(110 * time.Second)
@@ -350,7 +350,7 @@ func TestAMoveNoticesALiftedFence(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		from, to := twoStores(t)
 		source := &tapped{ClientConnInterface: from.conn}
-		copied, err := etcd.CopyWithOptions(t.Context(), source, to.conn, etcd.CopyOptions{Fence: true, Switch: func(context.Context) error {
+		copied, err := etcd.Copy(t.Context(), source, to.conn, etcd.CopyOptions{Fence: true, Switch: func(context.Context) error {
 			time.AfterFunc(3*time.Second, func() { source.fenced.Store(nil) })
 			return nil
 		}})

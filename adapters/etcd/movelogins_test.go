@@ -24,7 +24,7 @@ func TestAMoveWithOnlyTheLoginOfEtcdBringsTheLastWrite(t *testing.T) {
 			return nil
 		}
 		options := etcd.CopyOptions{Users: true, Fence: true, Switch: atSwitch}
-		copied, err := etcd.CopyWithOptions(t.Context(), source, &loggingIn{ours, to.conn}, options)
+		copied, err := etcd.Copy(t.Context(), source, &loggingIn{ours, to.conn}, options)
 		expectError(t, "the move", err, nil)
 		expect(t, "the result", copied, etcd.Copied{Keys: 2, Revision: 3, Users: 2, Roles: 1, Logins: true, Fenced: true})
 	})

@@ -41,7 +41,7 @@ func copyLeasesOfUsers(t *testing.T, to shared, checksRenewals bool) (ours *tell
 	if checksRenewals {
 		source = asRoot
 	}
-	must(etcd.CopyWithUsers(t.Context(), source, to.conn, nil, func(line string) { said += line }))
+	must(etcd.Copy(t.Context(), source, to.conn, etcd.CopyOptions{Users: true, Report: func(line string) { said += line }}))
 	ours = newTeller(t, serve(t, to.node, nil).conn)
 	ours.tokens["old"] = tokenOfEtcd
 	ours.must("root: login top", "app: login pass")

@@ -55,7 +55,7 @@ func TestACopyRewindsAnUnusedRootOfARestoredCluster(t *testing.T) {
 		acl := []sdk.ACL{{Perms: sdk.PermAll, Identity: store.Identity}, {Perms: sdk.PermAll, Identity: sdk.Anyone}}
 		must(admin.Do(t.Context(), sdk.Op{Kind: sdk.OpSetACL, Path: "/etcd", ACL: acl, Version: sdk.AnyVersion}))
 
-		must(etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {}))
+		must(etcd.Copy(t.Context(), from.conn, to.conn, etcd.CopyOptions{}))
 		time.Sleep(5 * time.Second)
 		expect(t, "the keys at another member", other.all(0), "/a=v@2/2/1*")
 		expect(t, "the root's ACL", fmt.Sprint(must(member.KeyStatus(t.Context(), "/etcd")).ACL), fmt.Sprint(acl))
@@ -67,7 +67,7 @@ func TestACopyLeavesAUsedRootOfARestoredCluster(t *testing.T) {
 		from, to := serve(t, openNode(t), nil), serve(t, restoredMember{openNode(t), time.Hour}, nil)
 		written := to.put("/a", "v", 0)
 		must(to.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("/a")}))
-		_, err := etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {})
+		_, err := etcd.Copy(t.Context(), from.conn, to.conn, etcd.CopyOptions{})
 		expect(t, "the copy is refused", strings.Contains(fmt.Sprint(err), "no copy of this etcd"), true)
 		expect(t, "the next revision", to.put("/a", "", 0), written+2)
 	})

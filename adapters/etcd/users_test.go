@@ -181,7 +181,7 @@ func TestACopyBringsUsersAndRoles(t *testing.T) {
 		theirs, ours := withUsers(t, from), newTeller(t, to.conn)
 		ours.must("x: user-add stranger pass", "x: give stranger root", "x: role-add app", "x: grant app READ /queue")
 		run := func(user string, file []byte) (etcd.Copied, error) {
-			return etcd.CopyWithUsers(t.Context(), likeEtcd{from.conn, theirs.tokens[user], file}, to.conn, nil, func(string) {})
+			return etcd.Copy(t.Context(), likeEtcd{from.conn, theirs.tokens[user], file}, to.conn, etcd.CopyOptions{Users: true})
 		}
 		expect(t, "without the role root", strings.Contains(fmt.Sprint(errOf(run("app", nil))), "needs the role root"), true)
 		if _, err := run("root", []byte("no bbolt file")); !strings.Contains(fmt.Sprint(err), "but not the passwords of app, root, because") {

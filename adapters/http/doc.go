@@ -1,12 +1,10 @@
-// Package http, which is for Grove's own use, serves nodes, their history, the sessions and the state of the cluster as
+// Package http serves nodes, their history, the sessions and the state of the cluster as
 // JSON over HTTP, and a web page that shows them. The file openapi.json describes every address and message, and
 // cmd/grove/manual/http.md explains them to users. The page is in the folder console: plain files, which the browser gets
 // as they are.
 //
 // A caller can do what a ZooKeeper client with the same identities can. It proves them by basic authentication (the schemes
 // digest and sasl) or by a client certificate (x509). Config.Require holds as at the port for ZooKeeper clients.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Requests
 //

@@ -1,4 +1,4 @@
-// Package nats, which is for Grove's own use, publishes every committed change of the tree to NATS: one message for each
+// Package nats publishes every committed change of the tree to NATS: one message for each
 // change, with the subject <prefix>.<kind>.<path> and the new data as its body. Without the address of a NATS server it
 // starts an embedded one.
 //
@@ -6,8 +6,6 @@
 // through packages plugins and sdk/plugin. It needs only the change log. If it may open sessions, it also elects one server
 // to publish, and reads the tree after a gap. This package holds the [Settings], connects to NATS, and starts, retries and
 // restarts the parts. The parts are the packages below internal.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Accounts
 //

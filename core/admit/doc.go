@@ -1,12 +1,10 @@
-// Package admit, which is for Grove's own use, decides whether a write is accepted. On the server that receives the write,
+// Package admit decides whether a write is accepted. On the server that receives the write,
 // before the write enters the log, it runs the validators whose rules match.
 //
 // A rule is the node /grove/validators/<name> with a schema, an expression or a built-in validator (see package native), or
 // with the digest of a module. A module is stored in chunks below /grove/modules/<sha256>. So any ZooKeeper client can
 // install them, and they are replicated, versioned and protected by ACLs like other nodes. The [Door] of each node learns
 // of every change from Apply and keeps compiled validators for the rules in force.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Why a verdict is never out of date
 //

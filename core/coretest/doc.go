@@ -1,4 +1,4 @@
-// Package coretest, which is for Grove's own use, runs clusters of real nodes in one process, with simulated time, network
+// Package coretest runs clusters of real nodes in one process, with simulated time, network
 // and disks. It makes connections, disks and nodes fail, and checks what clients saw. It is for tests inside
 // testing/synctest, and only tests import it.
 //
@@ -16,6 +16,4 @@
 //
 // Each client runs on the goroutine of its caller. Each crashed node has a goroutine that closes what is left of the node;
 // Close waits for it.
-//
-// This package is importable only so that other parts of Grove can use it.
 package coretest

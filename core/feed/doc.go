@@ -1,4 +1,4 @@
-// Package feed, which is for Grove's own use, keeps the change log: the newest committed transactions, in memory and within
+// Package feed keeps the change log: the newest committed transactions, in memory and within
 // limits. Frontends such as the NATS publisher, called readers here, read them in order and without a gap.
 //
 // The [Window] is part of the replicated state. Every node appends the same transactions in the same order. Which ones are
@@ -21,8 +21,6 @@
 //
 // The package has no goroutine, clock or lock, and no I/O except in Save and Load. Append needs the write lock of the node's
 // state. All other methods only read, and may run concurrently.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Format
 //

@@ -1,4 +1,4 @@
-// Package history, which is for Grove's own use, keeps earlier versions of nodes, in subtrees that have a policy. It stores
+// Package history keeps earlier versions of nodes, in subtrees that have a policy. It stores
 // them as nodes of the tree. So history is replicated and in snapshots, and every ZooKeeper client can read it.
 //
 // A policy is a node /grove/history/on/NAME, with the text of a [Policy] as data. NAME is the path that the policy is for,
@@ -14,8 +14,6 @@
 // History begins with the first change after the policy was created, and is deleted with the policy. If the node existed
 // before its first recorded change, that change creates two entries, provided that the policy keeps more than one. The first
 // entry has the earlier data, with the transaction and the time that wrote it, but without the writer.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Bounds
 //

@@ -1,4 +1,4 @@
-// Package replica, which is for Grove's own use, is a replicated log on hashicorp/raft and raft-wal: every node applies the
+// Package replica is a replicated log on hashicorp/raft and raft-wal: every node applies the
 // records that any node proposes, in one order. It does not know what the records mean. Its only caller is the node in
 // package core, which implements [Machine].
 //
@@ -12,8 +12,6 @@
 //	replica/internal    the checksum of an entry
 //	replica/raftlog     the log messages of hashicorp/raft
 //	replica/model       no Go code: a model of the commit rules for spin
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # The parts of a Log
 //

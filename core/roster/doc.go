@@ -1,4 +1,4 @@
-// Package roster, which is for Grove's own use, keeps the list of the cluster's members that clients see: the members that
+// Package roster keeps the list of the cluster's members that clients see: the members that
 // the log names, and the address for clients that each member announces.
 //
 // The [Roster] is part of the replicated state. The node /zookeeper/config has its text in the format of ZooKeeper's dynamic
@@ -29,6 +29,4 @@
 //	         last one belongs to feature level 2
 //
 // [Load] also reads version 1, which has no second port, and in which every address for clients was announced by its member.
-//
-// This package is importable only so that other parts of Grove can use it.
 package roster

@@ -1,4 +1,4 @@
-// Package session, which is for Grove's own use, keeps the sessions of clients. It numbers, encodes (core/txn) and proposes
+// Package session keeps the sessions of clients. It numbers, encodes (core/txn) and proposes
 // their writes, answers their operations in order, and finds the sessions that have expired. It has three types for three
 // views of one session:
 //
@@ -7,8 +7,6 @@
 //   - [Served] is a session that this node serves: the operations that wait, and the outbox of replies and events. It
 //     implements [sdk.Session].
 //   - [Tracker] belongs to the leader: it notes when each session was last heard of, and finds the ones that have expired.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Order
 //

@@ -1,4 +1,4 @@
-// Package tree, which is for Grove's own use, stores the nodes in memory, with their data, stats, ACLs and owners. It
+// Package tree stores the nodes in memory, with their data, stats, ACLs and owners. It
 // answers reads and applies writes, and checks the ACLs and roles of both (roles.go).
 //
 // It is pure: it has no goroutine, no clock, no input or output, and no randomness except in hashes, which no caller can
@@ -19,8 +19,6 @@
 // in another place. So a reader may keep them after it has released the lock. The sorted names of a node's children are
 // made when a reader first asks for them, and are shared by all readers until a child is created or deleted. Then they are
 // updated, not made again. For a node with very many children, call Ready and Prepare before the read.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Parts
 //

@@ -27,12 +27,6 @@ func (t *Tree) Footprint() int64 {
 // Size returns the part of the footprint that is exactly the same on all members: the nodes and their data.
 func Size(t *Tree) int64 { return t.nodes.extent(t.nodes.root).bytes + nodeBytes*t.nodes.count }
 
-// SubtreeSize returns the part of [Size] that lies at and below a path.
-func SubtreeSize(t *Tree, path string) int64 {
-	nodes, bytes := t.Extent(path)
-	return bytes + nodeBytes*nodes
-}
-
 // DeletedSize returns by how much the delete of a node or of its value has lowered [Size].
 func DeletedSize(e *Effect) int64 {
 	switch {

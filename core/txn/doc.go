@@ -1,10 +1,8 @@
-// Package txn, which is for Grove's own use, encodes and decodes the records of the replicated log. A record describes one
+// Package txn encodes and decodes the records of the replicated log. A record describes one
 // transaction: one server proposes it, and every server applies it in the same order.
 //
 // The package decides nothing about a record and does not apply it. It is pure, and any number of goroutines may call its
 // functions.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Format
 //

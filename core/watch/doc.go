@@ -1,4 +1,4 @@
-// Package watch, which is for Grove's own use, records which session of a server watches which path, and turns changes of
+// Package watch records which session of a server watches which path, and turns changes of
 // the tree into their events.
 //
 // It has the kinds of watches that ZooKeeper has. getData and exists leave a [Data] watch, and getChildren leaves a [Child]
@@ -16,8 +16,6 @@
 //
 // Watches belong to a connection and are not replicated. Each node knows only the watches of the clients that it serves, and
 // a client that reconnects registers its watches again.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Data structures
 //

@@ -1,9 +1,7 @@
-// Package durable, which is for Grove's own use, writes files so that a crash leaves the old or the new content.
+// Package durable writes files so that a crash leaves the old or the new content.
 //
 // Windows, and some SMB and FUSE mounts, cannot sync a directory. A file there is as safe as it can be once its content is
 // synced, so that is no failure.
-//
-// This package is importable only so that the client and the core can share it.
 package durable
 
 import (

@@ -1,9 +1,7 @@
-// Package pemfile, which is for Grove's own use, reads certificates and keys from PEM files that people put together.
+// Package pemfile reads certificates and keys from PEM files that people put together.
 //
 // The standard library skips the certificates that it cannot read, and nobody learns that an authority is missing. This
 // package reads every certificate, or returns an error.
-//
-// This package is importable only so that adapters and commands can share it.
 package pemfile
 
 import (

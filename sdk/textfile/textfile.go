@@ -1,4 +1,4 @@
-// Package textfile, which is for Grove's own use, reads text files that people wrote: settings, users, secrets,
+// Package textfile reads text files that people wrote: settings, users, secrets,
 // certificates.
 //
 // Editors, shells and spreadsheets save the same text in different ways. [Decode] gives all of them the same result: it
@@ -6,8 +6,6 @@
 // encoding is refused, because a wrong guess would change letters.
 //
 // Data that is not text, such as the data of a node, is not for this package.
-//
-// This package is importable only so that adapters and commands can share it.
 package textfile
 
 import (

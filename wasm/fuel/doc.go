@@ -1,4 +1,4 @@
-// Package fuel, which is for Grove's own use, rewrites a WebAssembly module so that it counts the instructions it executes,
+// Package fuel rewrites a WebAssembly module so that it counts the instructions it executes,
 // and traps when its fuel is used up.
 //
 // The engine, wazero, does not count instructions. A module that never returns would block Go's garbage collector, and with
@@ -17,8 +17,6 @@
 //     counts 64 bytes, and 8 for each parameter, local and operand. A long function counts more (depth.go).
 //
 // The count is exact and is part of the program. So it is the same in the compiling and in the interpreting engine.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Safety
 //

@@ -1,7 +1,5 @@
-// Package apache, which is for Grove's own use, runs servers of Apache ZooKeeper for tests: those that compare Grove with
+// Package apache runs servers of Apache ZooKeeper for tests: those that compare Grove with
 // it, or that move data between them. They have the build tag oracle, because they need Java and Maven.
-//
-// This package is importable only so that other parts of Grove can use it.
 package apache
 
 import (

@@ -1,11 +1,9 @@
-// Package learner, which is for Grove's own use, attaches to a live ZooKeeper ensemble as an observer does, and gives what
+// Package learner attaches to a live ZooKeeper ensemble as an observer does, and gives what
 // the leader sends: a copy of the tree with its sessions, then every committed transaction.
 //
 // An observer has no vote and acknowledges no proposals, so it cannot hold up the ensemble. The leader accepts one that is
 // not in its configuration. Only the leader listens on its quorum port, and that is how it is found. Ensembles of ZooKeeper
 // 3.5 to 3.10 are understood.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Protocol
 //

@@ -1,4 +1,4 @@
-// Package oracle, which is for Grove's own use, compares Grove with Apache ZooKeeper 3.9.6. It consists of tests behind the
+// Package oracle compares Grove with Apache ZooKeeper 3.9.6. It consists of tests behind the
 // build tag oracle, because they need Java and Maven, with which .ci/zookeeper fetches the server once:
 //
 //	go test -tags oracle -parallel 4 ./adapters/zookeeper/oracle
@@ -14,6 +14,4 @@
 //
 // Flags: -ops is the number of steps for each seed, -seeds the number of seeds, -first the first seed, and -v prints the
 // requests. By default 20 seeds run 100,000 steps together. The same seed always gives the same requests.
-//
-// This package is importable only so that other parts of Grove can use it.
 package oracle

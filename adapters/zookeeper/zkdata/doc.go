@@ -1,4 +1,4 @@
-// Package zkdata, which is for Grove's own use, reads and writes what ZooKeeper stores: snapshots, transaction logs and
+// Package zkdata reads and writes what ZooKeeper stores: snapshots, transaction logs and
 // their records.
 //
 // The leader sends the same records to learners over the quorum port: its tree with the sessions ([ReadTree]), then one
@@ -18,6 +18,4 @@
 //
 // The package starts no goroutine and uses no clock. The memory that it allocates follows from what it has read, not from
 // the lengths in the input.
-//
-// This package is importable only so that other parts of Grove can use it.
 package zkdata

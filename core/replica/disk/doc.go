@@ -1,4 +1,4 @@
-// Package disk, which is for Grove's own use, keeps what raft needs after a restart: the log, the term and the vote
+// Package disk keeps what raft needs after a restart: the log, the term and the vote
 // (raft-wal, in the folder wal/), the snapshots (in snapshots/), and the id of the cluster (in the file cluster.id).
 //
 //   - [Open] reads the whole folder before raft-wal opens it (start.go). It repairs the end of a write that a crash cut
@@ -18,6 +18,4 @@
 //
 // Raft's main goroutine appends entries, its snapshot goroutine deletes old ones, and a goroutine of raft-wal makes the
 // next log file. A lock in raft-wal lets one of them write at a time. Any goroutine may read.
-//
-// This package is importable only so that other parts of Grove can use it.
 package disk

@@ -1,4 +1,4 @@
-// Package membership, which is for Grove's own use, decides which nodes belong to the cluster and which of them vote.
+// Package membership decides which nodes belong to the cluster and which of them vote.
 //
 // raft's configuration in the log is the member list. The leader changes it, one change at a time, and any node passes a
 // request for a change on to the leader. A change can name the member list on which it rests, by its index, and is refused
@@ -37,6 +37,4 @@
 //
 // The joiner or the pod, the address book and the watch each have a goroutine from [Node.Start] until [Node.Stop] at the
 // latest.
-//
-// This package is importable only so that other parts of Grove can use it.
 package membership

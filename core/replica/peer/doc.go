@@ -1,4 +1,4 @@
-// Package peer, which is for Grove's own use, carries all messages between the members of a cluster. One listener takes
+// Package peer carries all messages between the members of a cluster. One listener takes
 // several kinds of connections, told apart by their first byte:
 //
 //   - raft's own messages ([Transport], with hashicorp/raft's NetworkTransport);
@@ -29,8 +29,6 @@
 //
 // Each file named workaround_* makes up for one shortcoming of raft. It says what goes wrong without it, and when it can be
 // deleted.
-//
-// This package is importable only so that other parts of Grove can use it.
 //
 // # Goroutines
 //

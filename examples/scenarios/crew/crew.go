@@ -1,7 +1,5 @@
-// Package crew, which is for Grove's own use, has what the scenarios share. A scenario starts copies of its own program as
+// Package crew has what the scenarios share. A scenario starts copies of its own program as
 // workers, kills them, and counts what has happened. It ends with a status other than 0 when a count is wrong.
-//
-// This package is importable only so that programs for earlier releases keep working.
 package crew
 
 import (

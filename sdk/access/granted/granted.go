@@ -1,7 +1,5 @@
-// Package granted, which is for Grove's own use, walks and searches the tree, and finds the subtrees that a client's roles
+// Package granted walks and searches the tree, and finds the subtrees that a client's roles
 // let it read. A walk needs those subtrees, because a space can lie below a node that its own team may not list.
-//
-// This package is importable only so that adapters and commands can share it.
 package granted
 
 import (

@@ -1,11 +1,9 @@
-// Package guesttest, which is for Grove's own use, tests the guest libraries of all languages with the same requests. A
+// Package guesttest tests the guest libraries of all languages with the same requests. A
 // probe is a validator that refuses every write, with a reason that describes the request as it read it (see [Form]). So a
 // library that reads a field wrongly gives another answer than the others.
 //
 // The requests and answers are stored as text in sdk/abi/testdata/vectors.txt, for libraries that are not tested from Go.
 // The package imports neither fmt nor testing, because the Go probe is built with it.
-//
-// This package is importable only so that the tests of other packages can use it.
 //
 // # Probes
 //

@@ -1,7 +1,5 @@
-// Package python, which is for Grove's own use, embeds the Python library for frontends, and the code that reads its
+// Package python embeds the Python library for frontends, and the code that reads its
 // messages. "grove frontend new" copies these files into a new frontend. None of them runs in the Go program.
-//
-// This package is importable only so that the commands can use it.
 package python
 
 import "embed"

@@ -1,4 +1,4 @@
-// Package watchext, which is for Grove's own use, defines what Grove's client and server add to ZooKeeper's protocol for
+// Package watchext defines what Grove's client and server add to ZooKeeper's protocol for
 // persistent and recursive watches.
 //
 // The client asks by a marker: the path of a node that does not exist, whose name has a zxid. Other servers treat it as any
@@ -17,7 +17,7 @@
 // The first result lists paths as its children. The data of the second result is the next cursor, or empty after the last
 // page. A server that does not know this request returns three results.
 //
-// Programs use package client instead. This package is importable only so that the client and the core can share it.
+// Programs use package client instead.
 package watchext
 
 import (

@@ -122,7 +122,7 @@ func (f *copyFlags) run(ctx context.Context, env *cli.Env, cmd *cobra.Command) e
 	if options.Fence || !f.once { // Ctrl-C only begins the end
 		options.Stop, ctx = ctx.Done(), context.WithoutCancel(ctx)
 	}
-	copied, err := etcd.CopyWithOptions(ctx, source, target, options)
+	copied, err := etcd.Copy(ctx, source, target, options)
 	err = f.to.advise(f.from.advise(err, "etcd"), "Grove")
 	switch {
 	case err != nil && copied.Fenced:

@@ -28,9 +28,6 @@ type Source struct {
 	Command []string // a program that prints the content of a key file, and its arguments
 }
 
-// IsSet reports whether s names a file or a command.
-func (s Source) IsSet() bool { return s.File != "" || len(s.Command) > 0 }
-
 // Setting returns the key of the configuration that sets s.
 func (s Source) Setting() string {
 	if len(s.Command) > 0 {
