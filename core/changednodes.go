@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/wire/watchext"
+	"github.com/grove-coordination/grove/sdk/shared/wire/watchext"
 )
 
 type (

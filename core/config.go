@@ -20,7 +20,7 @@ import (
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 // Config is what a node needs to open. Zero values of the limits mean their defaults.

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/question"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -24,6 +23,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // TestClientsWaitForTheNextLeader: a client that connects to a follower when the leader is gone gets its session there.

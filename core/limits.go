@@ -21,7 +21,7 @@ import (
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // unlimitedClientMemory is the budget for the clients of a node that has no memory limit, in bytes.

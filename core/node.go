@@ -35,7 +35,6 @@ import (
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/internal/revisions"
 	"github.com/grove-coordination/grove/core/internal/scheduler"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/internal/timescale"
 	"github.com/grove-coordination/grove/core/replica"
@@ -43,6 +42,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // log is what the parts of a server need of the replicated log. Each of them names its share.

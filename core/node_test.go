@@ -29,8 +29,8 @@ import (
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/sdktest"
-	"github.com/grove-coordination/grove/sdk/simtest"
-	jute "github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
+	jute "github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 func TestNodeIsAHost(t *testing.T) {

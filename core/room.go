@@ -16,9 +16,9 @@ import (
 	"github.com/grove-coordination/grove/core/internal/capacity"
 	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/internal/question"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 func digestLogin(secret string) sdk.Op {

@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/watch"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // For a moment after its death the followers still name the leader. The survey must not.

@@ -20,7 +20,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // teams is a server with the spaces red and blue below /apps. Their owners are ruby and bill. Olga has the right rules,

@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // Uses returns what each user and space has of the resources that the core counts. It looks at every user and space.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // maxSlots limits the sessions and feeds that a plugin's process has for its clients. It lies below the number at which

@@ -9,7 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // Alice takes all the sessions and feeds that she can get at a plugin. Fred still works there.

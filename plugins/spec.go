@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/pemfile"
 	"github.com/grove-coordination/grove/sdk/plugin"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // Spec is one plugin as the configuration names it.

@@ -8,7 +8,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/experimental"
 
-	"github.com/grove-coordination/grove/sdk/abi"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 	"github.com/grove-coordination/grove/wasm/internal/frames"
 )
 

@@ -8,7 +8,7 @@ import (
 	"io"
 	"path"
 
-	"github.com/grove-coordination/grove/sdk/abi"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 )
 
 // The refusals of modules that were built for another host.

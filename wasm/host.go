@@ -7,7 +7,7 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 
-	"github.com/grove-coordination/grove/sdk/abi"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 )
 
 // hostFunction is what a module may import. Its work is bounded: the guest has paid a fixed price for it.

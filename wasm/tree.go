@@ -2,7 +2,7 @@ package wasm
 
 import (
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/abi"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 )
 
 // getNode is grove.get(path, size, into, room).

@@ -14,7 +14,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/abi"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 )
 
 var (

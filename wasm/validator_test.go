@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/abi"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 	. "github.com/grove-coordination/grove/wasm/wasmtest"
 )
 

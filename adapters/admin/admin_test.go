@@ -16,7 +16,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/admin"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/admin"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // record is a host whose change log is a list.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/admin"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func TestOnlyAWrongLoginIsUnauthorized(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/admin"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // surveyed is a host that knows how its members are.

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // uses shows what the sender of a request and its spaces have of their limits.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/admin"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // filtered is a host that gives each account only the node with its name.

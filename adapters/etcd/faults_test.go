@@ -11,7 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/coretest"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // This file runs on the virtual time of testing/synctest.

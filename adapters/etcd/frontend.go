@@ -14,9 +14,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/metrics"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

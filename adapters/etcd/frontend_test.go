@@ -24,7 +24,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func putOp(key, value string) *pb.RequestOp {

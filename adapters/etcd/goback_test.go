@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // lockedMove is the move of a store with one lock, whose lease lasts for 20 s.

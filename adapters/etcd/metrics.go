@@ -7,7 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/metrics"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // Metrics implements sdk.Meter.

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // tapped is a connection whose calls a test can see and fail. It keeps alarms as etcd does, which Grove does not.

@@ -22,7 +22,7 @@ import (
 
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 const clientMemory = 8 << 20

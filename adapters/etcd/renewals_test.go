@@ -15,7 +15,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/copytarget"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 const tokenOfEtcd = "forgotten.1"

@@ -35,8 +35,8 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/port"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/watch"
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

@@ -23,7 +23,7 @@ import (
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // team adds the space /etcd/NAME and its owner NAME, and returns the context of the owner's calls.

@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/port"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // tlsSource returns the configuration for the next handshake.

@@ -25,7 +25,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // selfSigned returns a file with a new certificate and its key.

@@ -26,7 +26,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/snapshot"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // withUsers gives a store the users root and app, which may use the key /app and the prefix /app/a/, and logs both in.

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http/internal/places"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // mostEntries limits the users, roles, tokens or spaces in an answer.

@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // lossyHost has sessions that drop requests about accounts and about /lost. A write of /held or /late waits, as for

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/usage"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // The limits of a Server. The manual has them too.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // TestConsole: the page is served without a login, may load only files of this server, and names only files that exist.

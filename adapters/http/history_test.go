@@ -7,8 +7,8 @@ import (
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/digest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func TestHistory(t *testing.T) {

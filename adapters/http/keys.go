@@ -13,8 +13,8 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/internal/jsonop"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/access/granted"
 	"github.com/grove-coordination/grove/sdk/budget"
+	"github.com/grove-coordination/grove/sdk/shared/granted"
 )
 
 const (

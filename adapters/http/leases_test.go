@@ -9,7 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // lease grants a lease that outlasts the test.

@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
 	"github.com/grove-coordination/grove/sdk/recipes"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // hold is the answer to a request for the lock /l.

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // BenchmarkLogin measures a repeated login in a cluster with 10,000 accounts and 1,000 roles: alone, and in a read of a node

@@ -5,7 +5,7 @@ import (
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/access/granted"
+	"github.com/grove-coordination/grove/sdk/shared/granted"
 )
 
 // mostPermitted limits the users, and the roles, in an answer.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // TestBadBodies: each fault gets one clear error, and nothing is written.

@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // usersFile has the user bob until a reload removes him.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/access/granted"
+	"github.com/grove-coordination/grove/sdk/shared/granted"
 )
 
 // One request of a search ends after so many nodes or bytes, or after as many matches as the caller wants.

@@ -15,9 +15,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/internal/accept"
 	"github.com/grove-coordination/grove/adapters/internal/clientip"
 	"github.com/grove-coordination/grove/adapters/internal/httplog"
-	"github.com/grove-coordination/grove/adapters/internal/linger"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/linger"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 var (

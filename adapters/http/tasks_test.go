@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // tasks implements http.Subtrees and http.Rules. It reads /private as the caller, and notes what it was asked for.

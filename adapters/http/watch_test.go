@@ -14,8 +14,8 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/digest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // event is one server-sent event.

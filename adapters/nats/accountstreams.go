@@ -10,7 +10,6 @@ import (
 
 	"github.com/nats-io/nats.go/micro"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/accountstreams"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
@@ -19,6 +18,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/queue"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // This file connects the streams of accounts, and the findings about consumers, to the other parts.

@@ -17,15 +17,15 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nkeys"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 	"github.com/grove-coordination/grove/adapters/nats/internal/testhook"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/pemfile"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 const reconnectWait = 250 * time.Millisecond

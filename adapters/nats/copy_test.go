@@ -14,7 +14,6 @@ import (
 
 	client "github.com/nats-io/nats.go"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
@@ -22,6 +21,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/mirror"
 	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // keptCopy is a copy of a subtree that runs until its test ends.

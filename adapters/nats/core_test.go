@@ -24,7 +24,7 @@ import (
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // patience ends a wait that hangs. The defaults of the NATS client, of 2 to 5 seconds, are too short for a busy machine.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/backlog"
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
@@ -18,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Until the shared stream is filled, the plain subscribers without an account get their changes directly. They lose none

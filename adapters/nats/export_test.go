@@ -9,7 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // Signature returns the signature that a publisher without a secret gives the message with this sequence number in a stream.

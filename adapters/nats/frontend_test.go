@@ -21,7 +21,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // A subscriber that knows nothing of JetStream sees each change, with all that is told of it.

@@ -13,7 +13,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/health"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 var _ sdk.Warner = (*Frontend)(nil)

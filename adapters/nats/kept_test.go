@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // leaveSharedStream lets before use the shared stream, and then restarts the server with a stream for each account.

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // numbering chooses the first sequence number of a new shared stream. The zero value is that of an external server.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 func TestReaderResumesWithAGapAfterEachRestore(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/token"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // changeDelay is the pause after the stream has got another leader. Its server takes messages a moment after it says so.

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
@@ -23,6 +22,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/clienttest"
 	"github.com/grove-coordination/grove/sdk/mirror"
 	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 func (o *teams) give(account, role string) {

@@ -19,7 +19,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core/feed"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func usersFile(t *testing.T, content string) string {

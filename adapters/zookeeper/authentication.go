@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/internal/clientip"
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // The schemes that a connection can be made to prove.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // strangers are first bytes of connections that get no answer.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/cookie"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // This file keeps from a client the codes that it cannot know. DESIGN.md says what each client does with such a code.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // The codes in the sources of the clients, as far as Grove has them. go-zookeeper and the C client pass any code on.

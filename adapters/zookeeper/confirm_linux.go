@@ -16,7 +16,7 @@ const (
 // closedWithoutReset reports whether the other end has acknowledged everything that was written, has closed the connection,
 // and has not reset it. The end of the connection has been read.
 func closedWithoutReset(socket net.Conn) (closed bool) {
-	if memory, ok := bare(socket).(interface{ ClosedWithoutReset() bool }); ok { // a connection of sdk/simtest
+	if memory, ok := bare(socket).(interface{ ClosedWithoutReset() bool }); ok { // a connection of sdk/shared/simtest
 		return memory.ClosedWithoutReset()
 	}
 	tcp, ok := bare(socket).(syscall.Conn)

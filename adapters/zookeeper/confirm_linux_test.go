@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // The stories about events that come again run on the network in memory. This test shows that the kernel tells the same as

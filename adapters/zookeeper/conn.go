@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // maxBatch is how many requests are submitted before their answers are looked at, however many more have arrived.

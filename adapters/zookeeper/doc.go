@@ -2,7 +2,7 @@
 // connection.
 //
 // It decodes requests, submits them to the session, and writes the replies and events that the session returns. Nodes,
-// watches, permissions and the order of operations belong to the host. The records of the protocol are in sdk/wire.
+// watches, permissions and the order of operations belong to the host. The records of the protocol are in sdk/shared/wire.
 //
 // # The reader and the writer of a connection
 //

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/cookie"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // In an outage the core ends the sessions, and so the connections. Only a member that stops leaves that to the frontend:

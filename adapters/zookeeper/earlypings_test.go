@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // heldSession is a session that is held up. Its value says whether it admits pings.

@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // heapBound is far above what a node and its connections take here, and far below what one that trusts a length does.
@@ -81,7 +81,7 @@ func heap() uint64 {
 // recorded are the client's frames of each conversation with a real ZooKeeper, without the handshake.
 func recorded(t testing.TB) (conversations [][]byte) {
 	t.Helper()
-	files, err := filepath.Glob("../../sdk/wire/testdata/*.txt")
+	files, err := filepath.Glob("../../sdk/shared/wire/testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no recorded conversations: %v", err)
 	}

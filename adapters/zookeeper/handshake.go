@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // handshake reads the first frame, opens the session and answers in the form that was asked. The error says why there

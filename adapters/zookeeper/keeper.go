@@ -8,7 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/cookie"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // The other paths that ClickHouse reads after wire.KeeperFlagsPath.

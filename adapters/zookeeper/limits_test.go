@@ -17,8 +17,8 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // TestLimits: the connection over a limit is closed without an answer; once another has gone there is room again.

@@ -15,8 +15,8 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/simtest"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // logIn goes through both steps of DIGEST-MD5, with hashes worked out here, and returns the last reply.

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/monitor"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // Protocol is the version of ZooKeeper whose protocol is spoken. Clients and monitors look for it.

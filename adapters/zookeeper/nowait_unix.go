@@ -10,7 +10,7 @@ import (
 // withoutWaiting returns a function that writes as much as the socket takes at once; nil unless it is plain TCP. The
 // function leaves errors to the next Write of the socket. One goroutine may call it at a time.
 func withoutWaiting(socket net.Conn) func([]byte) (written int) {
-	if memory, ok := socket.(interface{ TryWrite([]byte) int }); ok { // a connection of sdk/simtest
+	if memory, ok := socket.(interface{ TryWrite([]byte) int }); ok { // a connection of sdk/shared/simtest
 		return memory.TryWrite
 	}
 	tcp, ok := socket.(*net.TCPConn)

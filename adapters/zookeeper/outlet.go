@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/cookie"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 var (

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/internal/accept"
-	"github.com/grove-coordination/grove/adapters/internal/linger"
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/monitor"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/linger"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Waits between attempts to accept after one that failed, as when the process has no file descriptor left.

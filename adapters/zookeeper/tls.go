@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/x500"
-	"github.com/grove-coordination/grove/sdk/pemfile"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // CertificateFiles reads a certificate chain and its key, both PEM, and returns a function for tls.Config.GetCertificate.

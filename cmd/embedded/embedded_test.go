@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/embedded"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // small returns a server without NATS, which can run on virtual time. There a goroutine that is left fails the test.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // ensemble is three servers on loopback, each a process of its own. Inside of simulate they run in this process.

@@ -28,7 +28,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/plugins"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 // withEtcd is a configuration with a port for etcd's clients, and the superuser admin:secret.

@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/budget"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // coreDesign names core/DESIGN.md, which lists the internal limits, as a page relative to the manual.
@@ -92,9 +92,9 @@ var fixedLimits = []struct{ text, number, dir, source string }{
 	{"first request", "8 KiB", "adapters/zookeeper", "maxGreeting = 8 << 10"},
 	{"changes that a cache reads", "4 MiB", "core/internal/resume", "maxChangedBytes = 4 << 20"},
 	{"subtrees that", "1,024", "core/internal/resume", "maxLosses = 1024"},
-	{"request, and so", "64 MiB", "sdk/wire", "HighestFrameLimit = 64 << 20"},
+	{"request, and so", "64 MiB", "sdk/shared/wire", "HighestFrameLimit = 64 << 20"},
 	{"paths and ACLs of a write", "8 MiB", "core/internal/gate", "maxNames = 8 << 20"},
-	{"operations of a", "600,000", "sdk/wire", "maxParts = 600_000"},
+	{"operations of a", "600,000", "sdk/shared/wire", "maxParts = 600_000"},
 	{"document that a schema", "16 MiB", "core/internal/native/document", "maxSize = 16 << 20"},
 	{"document in TOML", "2 MiB", "core/internal/native/document", "maxSmallSize = 2 << 20"},
 	{"descriptor set of a rule", "320 KiB", "core/internal/native/document", "MaxDescriptors = 320 << 10"},

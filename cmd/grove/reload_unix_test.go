@@ -34,7 +34,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 // hangLimit ends a test of a reloadable server that hangs.

@@ -29,9 +29,9 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/usercache"
 	"github.com/grove-coordination/grove/cmd/internal/version"
 	"github.com/grove-coordination/grove/core/replica"
-	"github.com/grove-coordination/grove/sdk/abi"
 	"github.com/grove-coordination/grove/sdk/plugin"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 	"github.com/grove-coordination/grove/wasm/wasmtest"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // simulated holds the tests that are inside of simulate.

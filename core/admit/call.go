@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/native/expression"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // call is the work of one rule on one write.

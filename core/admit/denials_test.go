@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 func TestFloodsOfDenialsLeaveThoseOfAQuietTeam(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 func TestTheHashOfEveryFunctionIsFoundInCode(t *testing.T) {

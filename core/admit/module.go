@@ -99,7 +99,7 @@ func moduleGuards(nodes Nodes, path string) []txn.Guard {
 
 // importer is the validator of a module.
 type importer interface {
-	// Imports reports whether the module imports a function of the server; see sdk/abi.
+	// Imports reports whether the module imports a function of the server; see sdk/shared/abi.
 	Imports(name string) bool
 }
 

@@ -14,11 +14,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // A running node has everything that it has applied in memory. So it repairs a damaged snapshot or entry by itself: it

@@ -28,7 +28,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/cluster"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // inBubble runs a test of nodes on virtual time.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // A node that is short of disk space or memory pauses when its owner says so: it neither serves nor leads, and it keeps its

@@ -14,11 +14,11 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/planted"
 	"github.com/grove-coordination/grove/core/internal/probe"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/internal/distance"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // The first byte of a question to the leader. The follower was in the leader's term after its callers began to wait.

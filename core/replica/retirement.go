@@ -10,12 +10,12 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // A rescue writes the id of the old cluster into the data directory of the successor. Every node asks the members of its own

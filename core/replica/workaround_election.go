@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/internal/timescale"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Workaround: a follower of hashicorp/raft checks at random times, one to two heartbeat timeouts apart, whether it has heard

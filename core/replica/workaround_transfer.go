@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/membership"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Workaround: raft.LeadershipTransfer picks the voter to which the leader has sent most of the log. That can be a voter that

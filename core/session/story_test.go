@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 // TestStories plays the files of testdata. A story has one session, a node that is a map from paths to data, and a

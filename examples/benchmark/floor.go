@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // The floor is a server that makes only the system calls that a load needs. It has one thread, no tree, no sessions and no

@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // floorLog makes the writes of the floor durable. It is a client of the followers, and sends them each batch as one write.

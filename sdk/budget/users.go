@@ -2,7 +2,7 @@ package budget
 
 import (
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // users adds up what the clients of each user hold. The budget's lock guards it.

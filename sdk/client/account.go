@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // isChecked reports whether the server refuses a wrong secret. It does so for a token also in the scheme digest.

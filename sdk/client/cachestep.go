@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire/watchext"
+	"github.com/grove-coordination/grove/sdk/shared/wire/watchext"
 )
 
 // Writers can overtake the reads of a step again and again. Grove can then usually read all changed nodes at once. With

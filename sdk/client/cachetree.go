@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire/watchext"
+	"github.com/grove-coordination/grove/sdk/shared/wire/watchext"
 )
 
 // readTrees reads nodes and all below them that the client may read.

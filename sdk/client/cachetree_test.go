@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
-	"github.com/grove-coordination/grove/sdk/wire/watchext"
+	"github.com/grove-coordination/grove/sdk/shared/wire/watchext"
 )
 
 func TestCacheFindsReadableNodesAmongManyRefusedNodes(t *testing.T) {

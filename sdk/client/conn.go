@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // conn is one connection of the session. Calls are sent by any goroutine, written by one, answered by another.

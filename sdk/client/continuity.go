@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire/watchext"
+	"github.com/grove-coordination/grove/sdk/shared/wire/watchext"
 )
 
 // continuity decides whether the lasting watches have lost events between two connections. They have, unless both servers

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // dialer makes connections for one session. One goroutine at a time uses it. A failover also calls resolve, patience,

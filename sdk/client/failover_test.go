@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // reportMode returns a connection to a server that answers a health check with a mode.

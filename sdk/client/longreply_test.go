@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // A read whose reply is too long fails for good. The outcome of a write stays unknown.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // ErrNeedsTLS is the reason of Dial when a server speaks TLS at its port and Config.TLS is not set.

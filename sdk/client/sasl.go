@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/digest"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // schemeSASL is the scheme of a Credential that is proved by SASL DIGEST-MD5 (RFC 2831), as ZooKeeper's clients do it. The

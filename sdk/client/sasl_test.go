@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // TestProof compares with values that Python's hashlib calculated by RFC 2831, section 2.1.2.1.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // errLost is what a client reads in place of a lost reply.

@@ -5,8 +5,8 @@ package guest_test
 import (
 	"testing"
 
-	"github.com/grove-coordination/grove/sdk/abi"
 	"github.com/grove-coordination/grove/sdk/guest/guesttest"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 	"github.com/grove-coordination/grove/wasm"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/abi"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 )
 
 var errNoSettings = errors.New("the module takes no settings")

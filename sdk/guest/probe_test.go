@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/abi"
 	"github.com/grove-coordination/grove/sdk/guest/guesttest"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 	"github.com/grove-coordination/grove/wasm"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/clienttest"
 	"github.com/grove-coordination/grove/sdk/plugin"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func TestACallerSendsNoWriteWhoseContextHasEnded(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/sdk/plugin/internal/linger"
+	"github.com/grove-coordination/grove/sdk/shared/linger"
 )
 
 // A Listener accepts the TCP connections of a frontend. A frontend that embeds it is an [sdk.Readier]. The zero value is

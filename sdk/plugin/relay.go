@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/sdk/plugin/internal/linger"
+	"github.com/grove-coordination/grove/sdk/shared/linger"
 )
 
 const (

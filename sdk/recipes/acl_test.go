@@ -10,8 +10,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
-	"github.com/grove-coordination/grove/sdk/digest"
 	"github.com/grove-coordination/grove/sdk/recipes"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/durable"
+	"github.com/grove-coordination/grove/sdk/shared/durable"
 )
 
 // Settings are typed values that a program follows while it runs. Each is a [Setting]. A new value that cannot be read as

@@ -5,7 +5,7 @@ package share
 import (
 	"fmt"
 
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // Owner is a user, or the clients at one address that have no user. Only one field is set.

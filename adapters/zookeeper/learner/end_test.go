@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // voters is a configuration with three voting servers, of which some run.

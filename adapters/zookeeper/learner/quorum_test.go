@@ -19,7 +19,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // machines is a network in which the name zkN has the address 10.0.0.N. The state of machine N is letter N of a text:

@@ -9,7 +9,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // greetings are first frames of clients, good and bad.

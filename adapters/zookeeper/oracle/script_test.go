@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/digest"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // act is what one step does besides asking.

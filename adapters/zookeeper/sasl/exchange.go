@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 // ErrFailed is wrapped by every error of Step: nobody was authenticated. What else such an error says is for the log of

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 // TestRFC is the example of RFC 2831, section 4.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/embedded"
 	"github.com/grove-coordination/grove/cmd/internal/setup/clusterdir"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // configure gives the cluster its members, and them their ports and settings.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"net"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // reservations holds an open connection at each port of a cluster. A member can listen on such a port, but the system gives

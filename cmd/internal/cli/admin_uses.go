@@ -5,7 +5,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // Uses returns what the login and its spaces have of their limits.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // replies has the text with which each port of a simulated machine answers.

@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // A host without a port gets the usual one. All other items stay as they are.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/access/granted"
+	"github.com/grove-coordination/grove/sdk/shared/granted"
 )
 
 // maxNamedGrants limits the paths in a hint.

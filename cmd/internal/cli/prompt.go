@@ -12,7 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // HasTerminal reports whether standard input is a terminal, so that the command can ask the user.

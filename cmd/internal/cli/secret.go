@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // ReadSecret returns the USER:PASSWORD in the value of a flag. For a value @FILE, it returns the only line of that file. A

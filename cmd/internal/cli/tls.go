@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // tlsFlags holds the values of --tls and of the flags that begin with it.

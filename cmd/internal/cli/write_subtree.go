@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // SkipRefusedHint follows a list of refused nodes.

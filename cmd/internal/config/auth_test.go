@@ -7,7 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 // JAAS files for ZooKeeper have user_super, who may do everything. Without such a user nobody gets that by the name alone.

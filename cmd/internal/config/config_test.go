@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/shell"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 const shipped = "../../../koanf.yaml"

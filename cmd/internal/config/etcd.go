@@ -10,7 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // EtcdName is the name of the frontend for etcd's clients among the plugins.

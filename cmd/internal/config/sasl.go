@@ -8,7 +8,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // EnsembleLogin reads the user with which the server logs in at the quorum ports of a ZooKeeper ensemble. Without a file

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // sharedKeys lists the settings that must be the same on all members.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // Accounts holds what a member knows about the accounts of the cluster and the users of its configuration.

@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/access/identity"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/foreign"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // CheckConfig loads and checks a configuration file as a server on this machine would.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // The doctor must not advise deleting the temporary files of a running server, such as a snapshot that it is writing.

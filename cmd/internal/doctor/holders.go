@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 func TestDoctorNamesEachOwnerOnceWithItsFullestMember(t *testing.T) {

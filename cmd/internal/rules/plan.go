@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 const (

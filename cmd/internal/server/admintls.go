@@ -6,7 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
-	"github.com/grove-coordination/grove/cmd/internal/system/linger"
+	"github.com/grove-coordination/grove/sdk/shared/linger"
 )
 
 // tlsListener marks the admin port as one that speaks TLS.

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/ledger"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // checkup holds the parts that describe the server's health. The zero value is ready for the core, which needs it first.

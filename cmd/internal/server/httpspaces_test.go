@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // apiCaller sends requests to the HTTP API with a token, or without a login.

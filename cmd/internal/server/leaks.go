@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/system/memlimit"
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // leakInterval is well below the five seconds after which a shortage of memory lowers the capacity.

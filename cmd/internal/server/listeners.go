@@ -16,10 +16,10 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/admission"
 	"github.com/grove-coordination/grove/cmd/internal/system/loopback"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // listeners holds the open ports of a server. Each of them but peer is nil if its port is switched off.

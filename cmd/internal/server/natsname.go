@@ -6,7 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // advertisedNATS returns the address that NATS clients learn for this member, or "" for the addresses that NATS listens on.

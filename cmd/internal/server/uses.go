@@ -4,7 +4,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/ledger"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // newLedger returns a ledger with the uses that the core and the plugins report, and exports its metrics.

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

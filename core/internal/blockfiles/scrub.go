@@ -5,8 +5,8 @@ import (
 	"iter"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // scrubRate is the number of bytes that a scrub reads in a second at most.

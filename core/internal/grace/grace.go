@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/question"
-	"github.com/grove-coordination/grove/core/internal/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Max is the most that a session or a lease gets beyond its time.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/probe"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 var errOver = fmt.Errorf("%w: the leader has not confirmed the session within its timeout", sdk.ErrSessionClosed)

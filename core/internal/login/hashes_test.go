@@ -12,9 +12,9 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/question"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const hashTime = 20 * time.Millisecond

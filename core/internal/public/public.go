@@ -4,7 +4,7 @@ package public
 import (
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 // Identity returns an identity without a hash, and without a name that is itself a secret. A client of the scheme digest

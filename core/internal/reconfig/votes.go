@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // voteInterval is how often the leader checks whether an invited member can get its vote.

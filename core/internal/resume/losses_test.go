@@ -8,7 +8,7 @@ import (
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire/watchext"
+	"github.com/grove-coordination/grove/sdk/shared/wire/watchext"
 )
 
 func TestReplaySaysWhenItIsIncomplete(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/watch"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire/watchext"
+	"github.com/grove-coordination/grove/sdk/shared/wire/watchext"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

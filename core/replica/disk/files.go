@@ -15,7 +15,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/planted"
 	"github.com/grove-coordination/grove/core/internal/probe"
-	"github.com/grove-coordination/grove/sdk/durable"
+	"github.com/grove-coordination/grove/sdk/shared/durable"
 )
 
 var (

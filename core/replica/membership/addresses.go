@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // When the addresses of a majority change, the log names addresses at which no leader can be elected. So the operator gives

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // A node without data whose configuration lists other members cannot know by itself whether the cluster is new. It may have

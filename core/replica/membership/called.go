@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/planted"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // The configuration of a node without data may be as old as its cluster: it names only this node, or members that are gone.

@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/internal/probe"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Raft sends nothing to a member that was removed, so its clients would lose their connections and the requests in flight.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // raft uses a new member list before it is committed. If its voters are no working majority, nothing can be committed any

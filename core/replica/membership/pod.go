@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // The pods of a StatefulSet have no list of members. The API server tells them how many they are to be, and keeps the id of

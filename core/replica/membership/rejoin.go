@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // A member that lost its data folder is treated like a new one. The leader first makes it an observer, which a majority of

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // AddObserver adds a member without a vote. A node that is a member already keeps its role and gets the address of m; a

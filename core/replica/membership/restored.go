@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/leap"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Each member is restored on its own, so two restores of one backup give equal folders. They become different clusters when

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Kubernetes tells all surplus pods at once to stop, in the same way as for a restart, and they may be the majority. So a

@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/internal/hosts"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Directory tells a port who the members are and where to look for them. Its methods do not wait.

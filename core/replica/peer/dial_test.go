@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/internal/hosts"
 	"github.com/grove-coordination/grove/core/replica/simnet"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // dnsAnswer is what the name server says for every name: after a delay, an address or that there is none.

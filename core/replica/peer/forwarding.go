@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/bulk"
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // On a forwarding stream the follower sends:

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/internal/probe"
-	"github.com/grove-coordination/grove/core/internal/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // After each commit timeout raft sends every follower a message without entries, also when it has nothing new to say. Those

@@ -7,9 +7,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/internal/distance"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Lead starts what the leader of a term sends to the other members besides raft's own messages: early appends and commit

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // pollEvery is how long a read waits for Go's network poller before it looks at the socket itself. The poller reports

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/grove-coordination/grove/sdk/abi"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 )
 
 func u32(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/abi"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 )
 
 // Vector is a request and what a probe has to answer.
@@ -63,7 +63,7 @@ func (v *Vector) tree() sdk.Tree {
 }
 
 // heading explains the text to those who read it without this package.
-const heading = `# Requests to validators, and what the probe of every guest kit answers. Made by go test ./sdk/abi -update; what a
+const heading = `# Requests to validators, and what the probe of every guest kit answers. Made by go test ./sdk/shared/abi -update; what a
 # probe does is told in sdk/guest/guesttest. Bytes are hexadecimal.
 #
 # name       begins a vector

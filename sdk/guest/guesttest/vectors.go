@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/abi"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 )
 
 // Vectors are the requests that every kit is tried with.

@@ -20,7 +20,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 const (

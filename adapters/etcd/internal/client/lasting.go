@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // newLasting returns the counter for the calls of users that last. It refuses a large user only just before the budget would

@@ -25,8 +25,8 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/internal/accept"
-	"github.com/grove-coordination/grove/adapters/internal/linger"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/linger"
 )
 
 const (

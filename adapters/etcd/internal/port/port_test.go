@@ -13,7 +13,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // closeSpy is a listener that calls a function before it closes.

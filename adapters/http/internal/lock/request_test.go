@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http/internal/lock"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/clienttest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // session is a lock.Session for requests that do not wait. Before its next transaction it calls meanwhile.

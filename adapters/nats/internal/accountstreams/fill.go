@@ -8,7 +8,6 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/backlog"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
@@ -16,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
 	"github.com/grove-coordination/grove/adapters/nats/internal/rights"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // fill creates the stream of an account from the change log. If no member has the whole change log, it creates an empty

@@ -7,9 +7,9 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/backlog"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 
 	"github.com/nats-io/nats.go"
 )

@@ -19,7 +19,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // patience ends a wait that hangs.

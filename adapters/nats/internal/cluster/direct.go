@@ -12,9 +12,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // While the shared stream rests, the leader of the NATS cluster publishes directly to the plain subscribers without an

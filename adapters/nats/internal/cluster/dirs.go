@@ -9,7 +9,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/grove-coordination/grove/sdk/durable"
+	"github.com/grove-coordination/grove/sdk/shared/durable"
 )
 
 // dirs is the folder of an embedded server. Its subfolders record how far the server has come on its way into

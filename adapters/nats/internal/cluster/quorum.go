@@ -10,9 +10,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // A stream or a consumer can lack its quorum while the meta group works: if it has fewer replicas than there are members, or

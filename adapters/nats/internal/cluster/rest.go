@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Activator holds the JetStream requests of this member's clients while it has no stream. Many goroutines use it at once.

@@ -11,8 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // censusPause is how many times as long as a listing took the census waits before the next.

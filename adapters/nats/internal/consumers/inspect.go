@@ -15,7 +15,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -23,6 +22,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // The last consumers of the shared stream are a reserve for the accounts that have few.

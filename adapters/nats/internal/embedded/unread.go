@@ -8,7 +8,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // The messages that all clients together have not read may take half of the process's memory limit, within these bounds.

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func TestOnlyTheClientThatDoesNotReadIsDisconnected(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/grove-coordination/grove/sdk/durable"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/durable"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/testhook"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // Run runs a test in simtest.Run, where embedded servers and the adapter use the test's network. The test must not be

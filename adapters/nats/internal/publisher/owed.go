@@ -12,10 +12,10 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // A running nats-server skips a damaged message when it delivers. So a subscriber may have missed a change although the

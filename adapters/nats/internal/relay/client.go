@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // redialPause is how long Await waits after a failure.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
-	"github.com/grove-coordination/grove/sdk/durable"
+	"github.com/grove-coordination/grove/sdk/shared/durable"
 )
 
 // These texts tell the log what a repair has done.

@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // joinWhenRoom calls join. At a limit it tries again after the next check, which ends the views whose clients have gone.

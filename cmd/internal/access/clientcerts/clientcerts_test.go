@@ -15,7 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 type rawSocket struct {

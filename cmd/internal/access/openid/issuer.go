@@ -12,8 +12,8 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
-	"github.com/grove-coordination/grove/sdk/pemfile"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // maxAnswer is the size of the largest discovery document or set of keys.

@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // A server starts while its provider is down, logs its users in afterwards, and follows each reload.

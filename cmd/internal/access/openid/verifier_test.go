@@ -22,7 +22,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/access/openid"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // verifier runs until its test ends.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/durable"
+	"github.com/grove-coordination/grove/sdk/shared/durable"
 )
 
 // The files in the data folder.

@@ -25,7 +25,7 @@ type pkg struct {
 	XTestImports []string
 }
 
-// room is the path within the module: "sdk/wire", "core".
+// room is the path within the module: "sdk/shared/wire", "core".
 func room(importPath string) (name string, ours bool) {
 	if importPath == modulePath {
 		return "", true

@@ -34,7 +34,7 @@ func impurities(file *ast.File) (found []string) {
 	for _, spec := range file.Imports {
 		name, _ := strconv.Unquote(spec.Path.Value)
 		switch target, ours := room(name); {
-		case ours && slices.Contains(replicated, target), (target == "sdk/access" || target == "sdk/digest") && spec.Name == nil:
+		case ours && slices.Contains(replicated, target), (target == "sdk/access" || target == "sdk/shared/digest") && spec.Name == nil:
 		case target == "sdk/history" && spec.Name == nil:
 			imported = append(imported, "history")
 		case ours || !standard(name) || spec.Name != nil:

@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // Each member has a client whose writes are on their way all the time. One member stops, and each write is applied once.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // cgroup limits the memory of a server and its frontends, as a container does.

@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/checks/program"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 const memoryLimit = 256 << 20

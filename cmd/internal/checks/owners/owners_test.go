@@ -18,8 +18,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/grove-coordination/grove/cmd/internal/checks/program"
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // hang bounds each wait. It is below the minute for which an HTTP request waits in a queue.
@@ -79,7 +79,7 @@ func hasStory(resource usage.Resource) bool {
 }
 
 func declaredResources(t *testing.T) (all []usage.Resource) {
-	source := readFile(t, "../../../../sdk/usage/resources.go")
+	source := readFile(t, "../../../../sdk/shared/usage/resources.go")
 	for _, found := range regexp.MustCompile(`Resource += "(\w+)"`).FindAllStringSubmatch(source, -1) {
 		all = append(all, usage.Resource(found[1]))
 	}

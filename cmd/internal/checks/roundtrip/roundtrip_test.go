@@ -29,8 +29,8 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/digest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 const tripSeeds = 12

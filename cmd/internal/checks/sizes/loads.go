@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 	"github.com/grove-coordination/grove/wasm/wasmtest"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/tools/zkconn"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // session is a client that pipelines requests and counts events. One goroutine uses it.

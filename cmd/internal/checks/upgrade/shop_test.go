@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/history"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // shop remembers what a team has stored in its space: the accounts owner and web, a role, tokens, a rule and a history.

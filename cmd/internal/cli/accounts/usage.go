@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 func usageCommand(env *cli.Env) *cobra.Command {

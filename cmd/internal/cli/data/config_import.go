@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/setup/etcdcfg"
 	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
 	"github.com/grove-coordination/grove/cmd/internal/setup/zoocfg"
-	"github.com/grove-coordination/grove/sdk/durable"
+	"github.com/grove-coordination/grove/sdk/shared/durable"
 )
 
 func configCommand(out *cli.Output) *cobra.Command {

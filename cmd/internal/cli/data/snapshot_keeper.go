@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // restoreKeeper creates a data folder from the tree of a running ClickHouse Keeper.

@@ -8,7 +8,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/migration"
 	"github.com/grove-coordination/grove/core/replica/cluster"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // restoreZooKeeper creates a data folder from the files of a ZooKeeper server.

@@ -22,7 +22,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // endpoint says how to connect to one of the two stores.

@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // server is the member at which the user logs in.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/setup/authority"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // chooseAuthority returns the authorities by which the user trusts a server that shows a chain of certificates, or none for

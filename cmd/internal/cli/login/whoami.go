@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // identity is the result of 'grove whoami'.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // Of two servers, one hangs. The dialer passes over it once, and after that gives a slow server the whole timeout.

@@ -16,8 +16,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/retry"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/access/granted"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/shared/granted"
 )
 
 const (

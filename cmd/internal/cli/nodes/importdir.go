@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 const importDirHelp = `With DIR and PATH, store each file of the directory in a node below PATH, byte for byte, in one transaction. The command

@@ -10,8 +10,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/textfile"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 const multiHelp = `Apply several operations in one transaction, all or none, and print the path of each.

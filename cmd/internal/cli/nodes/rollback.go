@@ -16,8 +16,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/history"
-	"github.com/grove-coordination/grove/sdk/wire"
-	"github.com/grove-coordination/grove/sdk/wire/watchext"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire/watchext"
 )
 
 func rollbackCommand(env *cli.Env) *cobra.Command {

@@ -12,8 +12,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/grove-coordination/grove/sdk/durable"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/durable"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // The names in the configuration folder.

@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // caseFile holds a file of test cases: writes, and the verdicts that a module should give.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // fileMark begins the line in front of each file of a directory. By these lines, rego.wasm names the file of an error.

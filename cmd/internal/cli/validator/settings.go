@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // readSettings reads the settings of a module from a file: as JSON if the file is valid JSON, and otherwise as text. A

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // A backup whose head is unknown may be the only proof that the earlier backups belong to another cluster.

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // baseRefuser refuses the first uploads of a base, as a proxy with a size limit does.

@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // followOnce follows a source until the folder has a new base, and then while /a gets three values. It returns their zxids.

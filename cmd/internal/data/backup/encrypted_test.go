@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/txn"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func must[T any](value T, err error) T {

@@ -11,8 +11,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func saveTo(t *testing.T, s *source, store storage.Store, name string) {

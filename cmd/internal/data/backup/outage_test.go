@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func TestLastBackupBeforeAnOutageStays(t *testing.T) {

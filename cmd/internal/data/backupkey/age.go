@@ -8,7 +8,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // nameLength is how many characters of a public key a backup shows. They tell it from others, and are too few to encrypt

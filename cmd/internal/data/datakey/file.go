@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // A key file is text. A # begins a comment. Exactly one line begins with "encrypt":

@@ -13,7 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/filesync"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // These limits apply to a source after its symbolic links are followed.

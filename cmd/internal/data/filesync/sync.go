@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/render"
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

@@ -10,11 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/mirror"
 	"github.com/grove-coordination/grove/sdk/recipes"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // retryPause is the time before a Reporter repeats a write that the server has refused.

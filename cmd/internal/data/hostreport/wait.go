@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // A Wait reads the group again after a tenth of the time that it has waited, within these bounds. One request reads up to

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica/disk"
-	"github.com/grove-coordination/grove/sdk/durable"
+	"github.com/grove-coordination/grove/sdk/shared/durable"
 )
 
 // partial ends the name of a file that is not complete yet. A process that is killed leaves it behind.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // The kinds of guards. Export files have these words.

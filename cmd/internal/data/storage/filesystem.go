@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/grove-coordination/grove/sdk/durable"
+	"github.com/grove-coordination/grove/sdk/shared/durable"
 )
 
 // fileSystem reads local files.

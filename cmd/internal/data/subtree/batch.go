@@ -4,7 +4,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 const (

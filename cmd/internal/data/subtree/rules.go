@@ -9,7 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // Refused names a node that is not written because of a rule.

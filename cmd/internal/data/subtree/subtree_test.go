@@ -11,8 +11,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
-	"github.com/grove-coordination/grove/sdk/simtest"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // EndOfTrial returns the last operation of a trial. Its path is invalid, so the server applies nothing, but only after it

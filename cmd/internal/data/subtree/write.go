@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/retry"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // Write makes the steps. An error says how many are made; a new plan has the rest. Write takes back the permissions that it

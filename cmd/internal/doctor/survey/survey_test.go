@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // reportOf returns the report of a member of three on the hosts a, b and c. The absent members do not answer it.

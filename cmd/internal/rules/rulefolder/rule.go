@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // Rule holds what the file of a rule says.

@@ -20,7 +20,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 // The limits of the claimed names in a line. A client chooses those, and each of its lines repeats them.

@@ -19,7 +19,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 func must[T any](value T, err error) T {

@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/access/commonname"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // ClientTLS returns the configuration for a TLS port for clients, which follows the reloads. clientAuth is none, want or

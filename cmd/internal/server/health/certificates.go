@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // Certificates knows the certificates and the authorities that a server uses. Like the ports, it follows their files.

@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 const (

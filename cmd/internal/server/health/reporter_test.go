@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func TestReporterNamesTheOpenNodes(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func TestRuleKeepsItsFormatUnlessARequestNamesOne(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/http"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 func TestTrialHasTheRuleThatWouldBeSaved(t *testing.T) {

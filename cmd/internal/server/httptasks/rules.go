@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/access/granted"
+	"github.com/grove-coordination/grove/sdk/shared/granted"
 )
 
 // trialLimit ends the scan of a trial before the front end ends the request.

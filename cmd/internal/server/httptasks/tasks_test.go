@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // caller implements http.Caller with a client.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
-	"github.com/grove-coordination/grove/sdk/usage"
+	"github.com/grove-coordination/grove/sdk/shared/usage"
 )
 
 // ownerOfShop answers for an account whose space lies in that of etcd's auth enable.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 const gzipped = "\x1f\x8b"

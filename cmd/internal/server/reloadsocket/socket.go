@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

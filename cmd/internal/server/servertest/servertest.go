@@ -13,7 +13,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 // Config returns the settings of a server on free ports, without NATS and HTTP. The login super:secret is a superuser.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // etcdClients holds the text of etcd.clients_file. It is empty if the folder has no such file.

@@ -14,8 +14,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/setup/authority"
-	"github.com/grove-coordination/grove/sdk/pemfile"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // A new cluster has these users.

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 var start = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/setup/authority"
-	"github.com/grove-coordination/grove/sdk/pemfile"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // authorities holds the CAs of the members or of the clients. Outside a rotation, both fields have the same CA.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // Each machine restores a backup alone, and all must name the same voters. So every member's directory has the same file

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // An entry is one setting in a file or on the command line.

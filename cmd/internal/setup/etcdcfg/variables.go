@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	configparse "github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 const (

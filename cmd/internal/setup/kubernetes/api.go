@@ -21,7 +21,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/core/replica/cluster"
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
 // maxReply is more than the API server stores for one object.

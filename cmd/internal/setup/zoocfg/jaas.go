@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // loginOption is one option of a login module.

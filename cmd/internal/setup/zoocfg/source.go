@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // Source is what a ZooKeeper server is started with.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
 	"github.com/grove-coordination/grove/cmd/internal/setup/keystore"
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // ConvertStores has the translation convert the key stores of Java to PEM files whose names begin with base. Without it, the

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// Network replaces the network of the operating system. Package sdk/simtest has one.
+// Network replaces the network of the operating system. Package sdk/shared/simtest has one.
 type Network interface {
 	Listen(ctx context.Context, network, address string) (net.Listener, error)
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // apiTime is how long a client of the HTTP API waits for an answer, before it tries another server.

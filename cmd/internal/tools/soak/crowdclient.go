@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // crowdClient keeps one session of the crowd, and opens another if that ends.

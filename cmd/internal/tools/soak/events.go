@@ -13,9 +13,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

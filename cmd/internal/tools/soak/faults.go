@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // fault is something that is done to a node, and undone.

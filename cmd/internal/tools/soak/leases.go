@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

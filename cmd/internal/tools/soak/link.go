@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // sessionTime is the time-out of every session: long enough to outlive a fault, most of the time.

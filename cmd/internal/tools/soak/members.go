@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // memberFaults change the members as an operator does. Afterwards the cluster has its first members again.

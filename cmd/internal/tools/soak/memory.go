@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // OrderSummary says in which order a NATS subscriber has received the changes.

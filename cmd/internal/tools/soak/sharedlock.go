@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/recipes"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 const (

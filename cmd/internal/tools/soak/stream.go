@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // errServerGone means that the NATS server has closed the connection, as it does when it joins the NATS cluster.

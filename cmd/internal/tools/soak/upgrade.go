@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // upgradeAndBack changes all nodes from the last release to this one and back, as an operator does: one after the other,

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // A conversation is what one connection's two sides say.

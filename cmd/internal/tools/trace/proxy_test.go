@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // echo sends back what one client says until it has said all.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // Who spoke, as JSON tells it.

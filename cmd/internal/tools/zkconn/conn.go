@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // Session has what a client needs to resume its session on another connection. The zero value asks for a new session.

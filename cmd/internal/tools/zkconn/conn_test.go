@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // recorder is a socket that keeps each write.

@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // node is a core of one node and a session that writes.

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // client is a session of a node.

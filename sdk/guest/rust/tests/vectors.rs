@@ -8,7 +8,7 @@ use std::collections::HashMap;
 
 use grove_guest::{judge_bytes, read_names, Node, Settings, Tree, Validator};
 
-const VECTORS: &str = include_str!("../../../abi/testdata/vectors.txt");
+const VECTORS: &str = include_str!("../../../shared/abi/testdata/vectors.txt");
 
 #[derive(Default)]
 struct Nodes {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // The first call of signal.Notify starts goroutines that never end, so a command must not make it on virtual time.

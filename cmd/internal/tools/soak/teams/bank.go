@@ -18,11 +18,11 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/mirror"
 	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // The bank is a subtree whose nodes have amounts. A rule keeps their sum constant. The shared stream has no spaces, so

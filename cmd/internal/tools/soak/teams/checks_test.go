@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // fakeConn has one node, and gives each watch to a function.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // keeperConn reads and writes with the operations of ClickHouse Keeper, and has watches that fire once.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // SilenceLimit is how long a watcher may hear nothing of an acknowledged write. It is longer than any pause of a process.

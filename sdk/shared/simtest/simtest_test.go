@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
 // onBoth runs a test on the network in memory, and on that of the system, which shows that the test expects what TCP does.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // Each target checks that whatever can be decoded has one encoding: what is encoded from it decodes and encodes to

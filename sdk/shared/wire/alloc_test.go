@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/wire"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // hotRequests and hotReplies are what a busy server handles most.

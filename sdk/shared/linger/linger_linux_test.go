@@ -90,15 +90,3 @@ func TestLimitOfSockets(t *testing.T) {
 	closedByServer(t, bounds)
 	wantReset(t, closedByServer(t, bounds))
 }
-
-func TestCopiesAreEqual(t *testing.T) {
-	want, err := os.ReadFile("linger.go")
-	check(t, err)
-	for _, path := range []string{"cmd/internal/system/linger/linger.go", "sdk/plugin/internal/linger/linger.go"} {
-		got, err := os.ReadFile("../../../" + path)
-		check(t, err)
-		if string(got) != string(want) {
-			t.Errorf("%s differs from adapters/internal/linger/linger.go", path)
-		}
-	}
-}

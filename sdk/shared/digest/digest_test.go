@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/shared/digest"
 )
 
 // TestAlgorithms compares with what Java's MessageDigest gives for each name, in base64.

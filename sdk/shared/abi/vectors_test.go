@@ -23,6 +23,6 @@ func TestVectors(t *testing.T) {
 	}
 	got, err := os.ReadFile(file)
 	if err != nil || !bytes.Equal(got, want) {
-		t.Errorf("%s is not what the vectors are (%v): go test ./sdk/abi -update", file, err)
+		t.Errorf("%s is not what the vectors are (%v): go test ./sdk/shared/abi -update", file, err)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // Authorities returns all certificates of a file. It is an error if there is none, or if one of them cannot be read.

@@ -1,5 +1,4 @@
-// Package sleep waits for a time, unless a context ends first. Go's rule for internal packages needs one copy of it in each
-// of adapters, cmd and core.
+// Package sleep waits for a time, unless a context ends first.
 package sleep
 
 import (
