@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/control"
-	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/admin/control"
+	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/backup"
-	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/backup"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/disk"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/feature"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/grove-coordination/grove/core/internal/control"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/admin/control"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/shared/wire/watchext"

@@ -22,9 +22,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/grove-coordination/grove/core/admin/control"
 	"github.com/grove-coordination/grove/core/feed"
-	"github.com/grove-coordination/grove/core/internal/blockfiles"
-	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/feed/blockfiles"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"

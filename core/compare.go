@@ -8,10 +8,10 @@ import (
 	"io"
 	"sync"
 
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/store"
+	"github.com/grove-coordination/grove/core/state/txn"
 )
 
 // The leader has the data of all nodes compared from time to time. It puts a Compare into the log. Each node computes,

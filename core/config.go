@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
-	"github.com/grove-coordination/grove/core/internal/timescale"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
-	"github.com/grove-coordination/grove/core/roster"
+	"github.com/grove-coordination/grove/core/replica/timescale"
 	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/state/roster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/shared/digest"

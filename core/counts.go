@@ -3,9 +3,9 @@ package core
 import (
 	"sync/atomic"
 
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/store"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/store"
+	"github.com/grove-coordination/grove/core/state/txn"
 )
 
 // counts are what this node has done since it was opened.

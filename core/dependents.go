@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/accounts"
-	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/auth/accounts"
+	"github.com/grove-coordination/grove/core/replica/question"
 )
 
 const (

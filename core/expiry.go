@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/grace"
 	"github.com/grove-coordination/grove/core/session"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/session/grace"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -25,7 +25,7 @@ type expirer struct {
 }
 
 // track has the leader watch over a session from now on. The session gets one tick more than its time-out, in which
-// its server closes the connection; see core/internal/lease.
+// its server closes the connection; see core/session/lease.
 func (e *expirer) track(id int64, registered *session.Registration) {
 	if e.leadership.OwnTerm() != 0 {
 		e.tracker.Track(session.Due{Session: id, Epoch: registered.Epoch}, registered.After()+e.tick, time.Now())

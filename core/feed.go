@@ -7,13 +7,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/core/auth/accounts"
 	"github.com/grove-coordination/grove/core/feed"
-	"github.com/grove-coordination/grove/core/internal/accounts"
-	"github.com/grove-coordination/grove/core/internal/backpressure"
-	"github.com/grove-coordination/grove/core/internal/changelog"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/scheduler"
-	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/feed/backpressure"
+	"github.com/grove-coordination/grove/core/feed/changelog"
+	"github.com/grove-coordination/grove/core/limits/scheduler"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/store"
 	"github.com/grove-coordination/grove/sdk"
 )
 

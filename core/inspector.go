@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/question"
-	"github.com/grove-coordination/grove/core/internal/store"
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/replica/question"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/store"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/core/watch"
 	"github.com/grove-coordination/grove/sdk"
 )

@@ -4,8 +4,8 @@ import (
 	"iter"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/leap"
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/backup/leap"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )

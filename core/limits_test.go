@@ -14,7 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/core/session"
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -7,16 +7,16 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/keys"
-	"github.com/grove-coordination/grove/core/internal/lease"
-	"github.com/grove-coordination/grove/core/internal/prefault"
+	"github.com/grove-coordination/grove/core/base/prefault"
+	"github.com/grove-coordination/grove/core/keys"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/session"
-	"github.com/grove-coordination/grove/core/tree"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/session/lease"
+	"github.com/grove-coordination/grove/core/state/feature"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/tree"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

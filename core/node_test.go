@@ -20,13 +20,13 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
-	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/cluster"
-	"github.com/grove-coordination/grove/core/tree"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/replica/question"
+	"github.com/grove-coordination/grove/core/state/feature"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/tree"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/sdktest"
 	"github.com/grove-coordination/grove/sdk/shared/simtest"
@@ -278,7 +278,7 @@ func TestEverywhere(t *testing.T) {
 
 // Every question that package question names has a handler, and no two have the same name.
 func TestEveryQuestionHasAHandler(t *testing.T) {
-	source, err := os.ReadFile("internal/question/question.go")
+	source, err := os.ReadFile("replica/question/question.go")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -290,7 +290,7 @@ func TestEveryQuestionHasAHandler(t *testing.T) {
 		}
 	}
 	if !t.Failed() && len(declared) != len(handlers) {
-		t.Errorf("%d constants in core/internal/question/question.go have %d names", len(declared), len(handlers))
+		t.Errorf("%d constants in core/replica/question/question.go have %d names", len(declared), len(handlers))
 	}
 }
 

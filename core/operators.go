@@ -1,8 +1,8 @@
 package core
 
 import (
-	"github.com/grove-coordination/grove/core/internal/control"
-	"github.com/grove-coordination/grove/core/internal/migrate"
+	"github.com/grove-coordination/grove/core/admin/control"
+	"github.com/grove-coordination/grove/core/backup/migrate"
 )
 
 // The requests of operators, and their replies. A client sends the result of a request's Reshape method as a reconfig.

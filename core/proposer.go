@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/capacity"
-	"github.com/grove-coordination/grove/core/internal/failover"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/limits/capacity"
 	"github.com/grove-coordination/grove/core/replica"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/session/failover"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/store"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

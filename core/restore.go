@@ -6,14 +6,14 @@ import (
 	"io"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/backup"
-	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/leap"
+	"github.com/grove-coordination/grove/core/backup"
+	"github.com/grove-coordination/grove/core/backup/leap"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/disk"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/feature"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/txn"
 )
 
 // MarkRestored returns a backup whose log ends with entries that make the new cluster skip revisions and terms, which

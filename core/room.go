@@ -13,10 +13,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/capacity"
-	"github.com/grove-coordination/grove/core/internal/migrate"
-	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/backup/migrate"
+	"github.com/grove-coordination/grove/core/limits/capacity"
 	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/question"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )

@@ -15,15 +15,15 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/grove-coordination/grove/core/internal/control"
-	"github.com/grove-coordination/grove/core/internal/frontends"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/gate"
-	"github.com/grove-coordination/grove/core/internal/lease"
-	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/admin/control"
+	"github.com/grove-coordination/grove/core/admin/frontends"
+	"github.com/grove-coordination/grove/core/limits/gate"
 	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/core/session"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/session/lease"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/store"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

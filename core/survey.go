@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 

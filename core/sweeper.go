@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/store"
-	"github.com/grove-coordination/grove/core/tree"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/store"
+	"github.com/grove-coordination/grove/core/state/tree"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

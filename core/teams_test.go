@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/core/history"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/history"
+	"github.com/grove-coordination/grove/core/state/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/shared/usage"

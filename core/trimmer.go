@@ -1,10 +1,10 @@
 package core
 
 import (
-	"github.com/grove-coordination/grove/core/internal/capacity"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/tree"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/limits/capacity"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/tree"
+	"github.com/grove-coordination/grove/core/state/txn"
 )
 
 // trimsTogether is the number of Trim records that the leader proposes at a time while the history has too many entries.

@@ -11,13 +11,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/core/admin/control"
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/core/internal/accounts"
-	"github.com/grove-coordination/grove/core/internal/control"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/question"
-	"github.com/grove-coordination/grove/core/internal/store"
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/auth/accounts"
+	"github.com/grove-coordination/grove/core/replica/question"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/store"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 

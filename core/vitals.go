@@ -5,10 +5,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/changelog"
-	"github.com/grove-coordination/grove/core/internal/question"
-	"github.com/grove-coordination/grove/core/internal/revisions"
+	"github.com/grove-coordination/grove/core/feed/changelog"
+	"github.com/grove-coordination/grove/core/keys/revisions"
 	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/replica/question"
 )
 
 // Vitals holds what a node knows about its disk and about the backups of its cluster.

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/grove-coordination/grove/core/internal/accounts"
-	"github.com/grove-coordination/grove/core/internal/gate"
-	"github.com/grove-coordination/grove/core/internal/resume"
+	"github.com/grove-coordination/grove/core/auth/accounts"
+	"github.com/grove-coordination/grove/core/limits/gate"
 	"github.com/grove-coordination/grove/core/session"
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/core/watch"
+	"github.com/grove-coordination/grove/core/watch/resume"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/shared/wire/watchext"
 )

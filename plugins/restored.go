@@ -8,7 +8,7 @@ import (
 )
 
 // The terms of a restored cluster begin at the Unix time in microseconds, and its revisions follow the same clock. See
-// core/internal/leap. The etcd frontend computes the same revision for its root.
+// core/backup/leap. The etcd frontend computes the same revision for its root.
 const (
 	firstRestoredTerm = 1 << 40
 	termsOfRestore    = 100_000

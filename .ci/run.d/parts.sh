@@ -59,7 +59,7 @@ part_lint() {
 
 part_long-lint() {
   part_lint all
-  once go vet -tags slow,planted,powercut ./core/coretest ./core/internal/planted ./core/replica/disk ./cmd/internal/checks/faults
+  once go vet -tags slow,planted,powercut ./core/coretest ./core/coretest/planted ./core/replica/disk ./cmd/internal/checks/faults
   once go -C examples/benchmark vet .
 }
 

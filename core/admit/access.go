@@ -3,9 +3,9 @@ package admit
 import (
 	"slices"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/footprint"
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/admit/footprint"
+	"github.com/grove-coordination/grove/core/state/feature"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/native/expression"
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/admit/native/expression"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )

@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/grove-coordination/grove/core/internal/accounts"
-	"github.com/grove-coordination/grove/core/internal/native"
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/admit/native"
+	"github.com/grove-coordination/grove/core/auth/accounts"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -35,7 +35,7 @@
 // not refuse what the tree refuses: a validator that reads the old node accepts a set of a node that does not exist.
 //
 // Writes of rules are an exception: a client without permission to write the rule gets NoAuth before a module is compiled.
-// The other is a write that roles forbid, which core/internal/gate refuses before it comes here.
+// The other is a write that roles forbid, which core/limits/gate refuses before it comes here.
 //
 // # Super
 //

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

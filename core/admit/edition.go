@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/grove-coordination/grove/core/internal/native/expression"
+	"github.com/grove-coordination/grove/core/admit/native/expression"
 	"github.com/grove-coordination/grove/sdk"
 )
 

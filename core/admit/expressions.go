@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/native/expression"
+	"github.com/grove-coordination/grove/core/admit/native/expression"
+	"github.com/grove-coordination/grove/core/state/feature"
+	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 

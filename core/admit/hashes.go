@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/core/internal/accounts"
-	"github.com/grove-coordination/grove/core/internal/public"
+	"github.com/grove-coordination/grove/core/auth/accounts"
+	"github.com/grove-coordination/grove/core/auth/public"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/footprint"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/admit/footprint"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

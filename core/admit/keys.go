@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/grove-coordination/grove/core/internal/footprint"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/admit/footprint"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

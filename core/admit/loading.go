@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/native"
+	"github.com/grove-coordination/grove/core/admit/native"
 	"github.com/grove-coordination/grove/sdk"
 )
 

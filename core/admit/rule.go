@@ -12,9 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/native/document"
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/admit/native/document"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/native"
-	"github.com/grove-coordination/grove/core/internal/native/document"
+	"github.com/grove-coordination/grove/core/admit/native"
+	"github.com/grove-coordination/grove/core/admit/native/document"
+	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/sdk"
 )
 

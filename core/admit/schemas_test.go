@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/histogram"
+	"github.com/grove-coordination/grove/core/base/histogram"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

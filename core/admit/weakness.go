@@ -5,10 +5,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/grove-coordination/grove/core/internal/native"
-	"github.com/grove-coordination/grove/core/internal/native/document"
-	"github.com/grove-coordination/grove/core/internal/native/mismatch"
-	"github.com/grove-coordination/grove/core/internal/native/weakness"
+	"github.com/grove-coordination/grove/core/admit/native"
+	"github.com/grove-coordination/grove/core/admit/native/document"
+	"github.com/grove-coordination/grove/core/admit/native/mismatch"
+	"github.com/grove-coordination/grove/core/admit/native/weakness"
 )
 
 // Weaknesses returns one line for each way in which the rule checks less than it seems to: those that it has in any case,

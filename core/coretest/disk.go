@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/coretest/probe"
 )
 
 var (

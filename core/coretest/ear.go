@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/coretest/probe"
 )
 
 var _ slog.Handler = ear{}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/core/internal/grace"
+	"github.com/grove-coordination/grove/core/session/grace"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -21,17 +21,17 @@ type patchedBug struct {
 
 var patchedBugs = []patchedBug{
 	{
-		"resend-without-mark", "core/internal/failover/records.go",
+		"resend-without-mark", "core/session/failover/records.go",
 		"r.doubted, r.mark = true, nil", "r.doubted, r.mark = true, nil; if BUG { r.lost += r.sent() }",
 		"TestStories/nobody_notices", "a client has noticed the election|was applied out of order",
 	},
 	{
-		"lost-writes-stay-lost", "core/internal/failover/records.go",
+		"lost-writes-stay-lost", "core/session/failover/records.go",
 		"r.lost = len(r.list)", "if BUG { r.list = nil }; r.lost = len(r.list)",
 		"TestStories/nobody_notices", "a client has noticed the election",
 	},
 	{
-		"resend-in-reverse", "core/internal/failover/records.go",
+		"resend-in-reverse", "core/session/failover/records.go",
 		"record.isAbandoned), 0", "record.isAbandoned), 0; if BUG { slices.Reverse(r.list) }",
 		"TestStories/nobody_notices", "a client has noticed the election",
 	},
@@ -46,7 +46,7 @@ var patchedBugs = []patchedBug{
 		"TestStories/clients_away", "a client is sent away too late",
 	},
 	{
-		"expiry-ignores-resume", "core/internal/fsm/sessions.go",
+		"expiry-ignores-resume", "core/state/fsm/sessions.go",
 		"registration.Epoch != t.Epoch", "!BUG && registration.Epoch != t.Epoch",
 		"TestStories/last_moment", "a session ends too early",
 	},
@@ -56,12 +56,12 @@ var patchedBugs = []patchedBug{
 		"TestStories/leader_crashes", "an abandoned session or lease does not end",
 	},
 	{
-		"renewal-after-decision", "core/internal/leasetime/timer.go",
+		"renewal-after-decision", "core/session/leasetime/timer.go",
 		"renew && (l.decided || l.set)", "renew && (l.decided && !BUG || l.set)",
 		"TestStories/last_moment", "a lease ends too early",
 	},
 	{
-		"new-leader-gives-half", "core/internal/leasetime/timer.go",
+		"new-leader-gives-half", "core/session/leasetime/timer.go",
 		"left = min(max(left, grace), stored.TTL)", "if left = min(max(left, grace), stored.TTL); BUG { left /= 2 }",
 		"TestStories/leader_crashes", "a lease ends too early",
 	},
@@ -86,12 +86,12 @@ var patchedBugs = []patchedBug{
 		"TestSimulation", "a response is stale",
 	},
 	{
-		"space-open-to-teams", "core/internal/accounts/rights.go",
+		"space-open-to-teams", "core/auth/accounts/rights.go",
 		"(inSpace || t.SpaceOf(path) != nil)", "(inSpace || !BUG && t.SpaceOf(path) != nil)",
 		securedSeeds, "a team sees another's value: getData",
 	},
 	{
-		"history-open-to-teams", "core/internal/accounts/ownnodes.go",
+		"history-open-to-teams", "core/auth/accounts/ownnodes.go",
 		"most &= sdk.PermRead\n\t\t\t}", "most &= sdk.PermRead }; if BUG { most |= sdk.PermRead }",
 		securedSeeds, "a team sees another's value: listWithData",
 	},
@@ -116,17 +116,17 @@ var patchedBugs = []patchedBug{
 		securedSeeds, "a watcher falls silent: the change log",
 	},
 	{
-		"old-password-stays", "core/internal/accounts/editaccount.go",
+		"old-password-stays", "core/auth/accounts/editaccount.go",
 		"a.Passwords = passwords", "if !BUG || len(a.Passwords) == 0 { a.Passwords = passwords }",
 		securedSeeds, "a login that has ended still writes",
 	},
 	{
-		"revoked-token-stays", "core/internal/accounts/edittoken.go",
+		"revoked-token-stays", "core/auth/accounts/edittoken.go",
 		"e.dropToken(id)", "if !BUG { e.dropToken(id) }",
 		securedSeeds, "a token that has ended is not refused",
 	},
 	{
-		"snapshot-forgets-former-spaces", "core/internal/accounts/snapshot.go",
+		"snapshot-forgets-former-spaces", "core/auth/accounts/snapshot.go",
 		"t.spaces.former = append(t.spaces.former, *f)", "if !BUG { t.spaces.former = append(t.spaces.former, *f) }",
 		securedSeeds, "the digests of the data differ",
 	},
@@ -136,17 +136,17 @@ var patchedBugs = []patchedBug{
 		securedSeeds, "a write escapes the rule",
 	},
 	{
-		"create-ignores-quota", "core/tree/create.go",
+		"create-ignores-quota", "core/state/tree/create.go",
 		"return \"\", sdk.CodeQuotaExceeded", "if !BUG { return \"\", sdk.CodeQuotaExceeded }",
 		securedSeeds, "a quota is exceeded",
 	},
 	{
-		"history-drops-newest", "core/history/recording.go",
+		"history-drops-newest", "core/state/history/recording.go",
 		"r.tree.Children(above)[:excess] {", "r.tree.Children(above)[:excess] { if BUG { number = r.tree.Children(above)[l.Keep] }",
 		securedSeeds, "the history lacks a change",
 	},
 	{
-		"comparison-of-creation", "core/internal/keys/evaluate.go",
+		"comparison-of-creation", "core/keys/evaluate.go",
 		"order = cmp.Compare(key.Modified, c.Number)",
 		"order = cmp.Compare(key.Modified, c.Number); if BUG { order = cmp.Compare(key.Created, c.Number) }",
 		securedSeeds, "a comparison of keys is wrong",
@@ -163,17 +163,17 @@ var patchedBugs = []patchedBug{
 		securedSeeds, "a file has clear text",
 	},
 	{
-		"create-drops-data", "core/tree/write.go",
+		"create-drops-data", "core/state/tree/write.go",
 		"return w.createIfNotExists(op)", "if BUG { op = new(*op); op.Data = nil }; return w.createIfNotExists(op)",
 		securedSeeds, "a team's write is lost",
 	},
 	{
-		"wall-clock-deletes-tokens", "core/internal/accounts/expiry.go",
+		"wall-clock-deletes-tokens", "core/auth/accounts/expiry.go",
 		"case p.Steady == 0:", "case p.Steady == 0 || BUG:",
 		securedSeeds, "a valid login fails",
 	},
 	{
-		"delete-fills-history", "core/internal/fsm/machine.go",
+		"delete-fills-history", "core/state/fsm/machine.go",
 		"m.Level.Has(feature.HistoryRoom)", "!BUG && m.Level.Has(feature.HistoryRoom)",
 		fillingSeeds, "a delete makes no room",
 	},
@@ -184,7 +184,7 @@ var patchedBugs = []patchedBug{
 		restoringSeeds, "two restores are one cluster",
 	},
 	{
-		"restore-ignores-clock", "core/internal/fsm/restore.go",
+		"restore-ignores-clock", "core/state/fsm/restore.go",
 		"leap.Revision(revision, s.Time)", "leap.Revision(revision, map[bool]int64{false: s.Time}[BUG])",
 		restoringSeeds, "two restores share a number",
 	},

@@ -16,8 +16,8 @@ import (
 
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/core/history"
-	"github.com/grove-coordination/grove/core/internal/ciphertest"
+	"github.com/grove-coordination/grove/core/coretest/ciphertest"
+	"github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/core/history"
+	"github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )

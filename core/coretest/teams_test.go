@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/core/history"
+	"github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -7,7 +7,7 @@ import (
 	"io"
 	"math"
 
-	"github.com/grove-coordination/grove/core/internal/bulk"
+	"github.com/grove-coordination/grove/core/base/bulk"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -16,11 +16,11 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/grove-coordination/grove/core/internal/question"
-	"github.com/grove-coordination/grove/core/internal/timescale"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/core/replica/question"
+	"github.com/grove-coordination/grove/core/replica/timescale"
 )
 
 // Config is what a log needs to open. Zero values of the tuning mean the defaults that are named.

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/core/replica/question"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/leap"
+	"github.com/grove-coordination/grove/core/backup/leap"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/membership"

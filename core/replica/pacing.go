@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/planted"
-	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/coretest/planted"
+	"github.com/grove-coordination/grove/core/coretest/probe"
 	"github.com/grove-coordination/grove/core/replica/internal/distance"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/timescale"
+	"github.com/grove-coordination/grove/core/replica/timescale"
 )
 
 // raftNode is this node's instance of hashicorp/raft, with the calls that the library lacks.

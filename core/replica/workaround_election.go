@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/timescale"
+	"github.com/grove-coordination/grove/core/replica/timescale"
 	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 

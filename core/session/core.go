@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

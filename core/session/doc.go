@@ -1,8 +1,8 @@
-// Package session keeps the sessions of clients. It numbers, encodes (core/txn) and proposes
+// Package session keeps the sessions of clients. It numbers, encodes (core/state/txn) and proposes
 // their writes, answers their operations in order, and finds the sessions that have expired. It has three types for three
 // views of one session:
 //
-//   - [Table], from core/internal/sessiontable, is replicated: the sessions, their passwords, time-outs and epochs, and the
+//   - [Table], from core/session/sessiontable, is replicated: the sessions, their passwords, time-outs and epochs, and the
 //     number of the next write of each. It is pure and changes only through Apply.
 //   - [Served] is a session that this node serves: the operations that wait, and the outbox of replies and events. It
 //     implements [sdk.Session].
@@ -23,18 +23,18 @@
 // room for a write, Submit waits for that too, without holding a lock, and the write keeps its place. While Submit waits
 // for the log or for a write of the session, and not for the client to take its replies, the session counts as heard.
 //
-// The gate (core/internal/gate) can allow less, for the sake of other clients. The session tells it what it holds.
+// The gate (core/limits/gate) can allow less, for the sake of other clients. The session tells it what it holds.
 //
 // # Lease
 //
-// Submit also waits while this node does not know that the session is alive in the cluster; see core/internal/lease.
+// Submit also waits while this node does not know that the session is alive in the cluster; see core/session/lease.
 //
 // # A lost write stops the later ones
 //
 // Each write has the epoch of its session, which increases with every resumption, and its number within that epoch. Apply
 // accepts number n+1 only after number n. So when a write is lost on its way to the leader, every node refuses the later
 // writes of the same connection, and the connection is closed. That is the last defence: after a change of the leader,
-// core/internal/failover proposes the lost writes again before any later one.
+// core/session/failover proposes the lost writes again before any later one.
 //
 // # Goroutines
 //

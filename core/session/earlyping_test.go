@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/session/lease"
 	"github.com/grove-coordination/grove/sdk"
 )
 

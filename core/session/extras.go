@@ -3,8 +3,8 @@ package session
 import (
 	"slices"
 
-	"github.com/grove-coordination/grove/core/internal/keys"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/keys"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -5,11 +5,11 @@ import (
 	"math"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/footprint"
+	"github.com/grove-coordination/grove/core/admit/footprint"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// gate is what a session asks about each request. The Core of a server implements it through core/internal/gate.Session,
+// gate is what a session asks about each request. The Core of a server implements it through core/limits/gate.Session,
 // which describes the methods.
 type gate interface {
 	LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error)

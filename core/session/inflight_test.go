@@ -6,9 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/grove-coordination/grove/core/internal/footprint"
+	"github.com/grove-coordination/grove/core/admit/footprint"
 	"github.com/grove-coordination/grove/core/session"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

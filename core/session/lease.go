@@ -3,7 +3,7 @@ package session
 import (
 	"context"
 
-	"github.com/grove-coordination/grove/core/internal/lease"
+	"github.com/grove-coordination/grove/core/session/lease"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/footprint"
+	"github.com/grove-coordination/grove/core/admit/footprint"
 	"github.com/grove-coordination/grove/sdk"
 )
 

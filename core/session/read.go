@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 

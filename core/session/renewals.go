@@ -3,12 +3,12 @@ package session
 import (
 	"context"
 
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // leaseAsker asks the leader about the leases of clients. The Core of a server implements it through
-// core/internal/leasetime.Asker, which describes the methods.
+// core/session/leasetime.Asker, which describes the methods.
 type leaseAsker interface {
 	RenewLeases(ctx context.Context, renewals []txn.Txn) []*sdk.Message
 	LastRenewal(ctx context.Context, id int64) int64

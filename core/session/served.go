@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/lease"
+	"github.com/grove-coordination/grove/core/session/lease"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

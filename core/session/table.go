@@ -1,7 +1,7 @@
 package session
 
 import (
-	"github.com/grove-coordination/grove/core/internal/sessiontable"
+	"github.com/grove-coordination/grove/core/session/sessiontable"
 )
 
 // Registration holds what every server knows about a session.

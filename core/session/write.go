@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/grove-coordination/grove/core/internal/bulk"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/base/bulk"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// zxidsPerMilli is the rate of the clock from which a leader takes its first zxid. See core/internal/leap.
+// zxidsPerMilli is the rate of the clock from which a leader takes its first zxid. See core/backup/leap.
 const zxidsPerMilli = 1 << 10
 
 // noteZxidLead says if the zxids of a member are ahead of its clock, which an earlier backup cannot know. That is no

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/core/roster"
+	"github.com/grove-coordination/grove/core/state/roster"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/grove-coordination/grove/core/internal/bulk"
-	"github.com/grove-coordination/grove/core/internal/varint"
+	"github.com/grove-coordination/grove/core/base/bulk"
+	"github.com/grove-coordination/grove/core/base/varint"
 )
 
 // The data of a raft entry that holds records:

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/coretest/planted"
 )
 
 // newDirectWriter returns the direct writer of an open log file. It is turned off except on ext4 and XFS: the log is read

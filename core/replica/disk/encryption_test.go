@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 
-	"github.com/grove-coordination/grove/core/internal/ciphertest"
+	"github.com/grove-coordination/grove/core/coretest/ciphertest"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/core/replica/internal/entrysum"
 )

@@ -13,8 +13,8 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/grove-coordination/grove/core/internal/planted"
-	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/coretest/planted"
+	"github.com/grove-coordination/grove/core/coretest/probe"
 	"github.com/grove-coordination/grove/sdk/shared/durable"
 )
 

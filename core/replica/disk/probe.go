@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/coretest/probe"
 )
 
 // This file shows the writes of the log to the probe of a simulated disk.

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/segment"
 
-	"github.com/grove-coordination/grove/core/internal/varint"
+	"github.com/grove-coordination/grove/core/base/varint"
 	"github.com/grove-coordination/grove/core/replica/internal/entrysum"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/ciphertest"
+	"github.com/grove-coordination/grove/core/coretest/ciphertest"
 	"github.com/grove-coordination/grove/core/replica/batch"
 )
 

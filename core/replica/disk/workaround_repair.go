@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/coretest/planted"
 )
 
 // Workaround: raft-wal does not clean up the end of its last file after a crash.

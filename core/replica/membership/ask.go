@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/question"
 )
 
 // Call puts a question to another member; see peer.Port.Call.

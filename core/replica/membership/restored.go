@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/leap"
+	"github.com/grove-coordination/grove/core/backup/leap"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/sdk/shared/sleep"

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/question"
 )
 
 // A call carries one question of package question, and its answer. A call stream carries one call after the other. It is a

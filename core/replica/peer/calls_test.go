@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/question"
 )
 
 func echo(_ context.Context, body []byte) ([]byte, error) { return body, nil }

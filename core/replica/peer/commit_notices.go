@@ -3,7 +3,7 @@ package peer
 import (
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/coretest/probe"
 )
 
 // Every entry of a leader with followers goes through this file: as soon as the entry is committed, the leader tells the

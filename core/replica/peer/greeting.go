@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/coretest/planted"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 

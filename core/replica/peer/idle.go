@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/coretest/probe"
 	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/coretest/planted"
 )
 
 // local is the raft of this node and its log. The workarounds for received messages read both.

@@ -13,12 +13,12 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/internal/histogram"
 	"github.com/grove-coordination/grove/core/replica/internal/hosts"
+	"github.com/grove-coordination/grove/core/replica/question"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
+	"github.com/grove-coordination/grove/core/state/feature"
 )
 
 // Dialer connects to other nodes. A listener that implements it, such as that of a simulated network, is used for outgoing

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/state/feature"
 )
 
 // A member speaks only to members that support feature.Floor. So a leader has the votes of a majority that can read the

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/state/feature"
 )
 
 // playRelease plays n2 with the release that has a feature level. From level 3 on it accepts greetings. From level 5 to

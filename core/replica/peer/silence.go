@@ -7,8 +7,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/planted"
-	"github.com/grove-coordination/grove/core/internal/timescale"
+	"github.com/grove-coordination/grove/core/coretest/planted"
+	"github.com/grove-coordination/grove/core/replica/timescale"
 )
 
 // A member that freezes, or whose site is cut off, closes no connection. This file ends the transfers that wait for it.

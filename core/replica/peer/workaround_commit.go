@@ -3,7 +3,7 @@ package peer
 import (
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/coretest/planted"
 )
 
 // Workaround: a follower of raft commits up to the leader's commit index or the end of its own log. The paper (figure 2)

@@ -5,8 +5,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/planted"
-	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/coretest/planted"
+	"github.com/grove-coordination/grove/core/coretest/probe"
 )
 
 // Workaround: raft handles a heartbeat on the goroutine of its connection, beside its main goroutine, and may store the

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/bulk"
+	"github.com/grove-coordination/grove/core/base/bulk"
 )
 
 // Workaround: the decoder of raft's messages enlarges the buffer for an entry by 256 KiB at a time, and copies it each time.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/coretest/planted"
 )
 
 // Workaround: a server of hashicorp/raft never campaigns without a vote in its newest member list, even if that list is not

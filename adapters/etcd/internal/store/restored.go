@@ -12,7 +12,7 @@ import (
 )
 
 // The server gives each restored cluster a block of terms that no other restore has: they begin at the Unix time in
-// microseconds. It moves the revisions of the backup's roots to the same clock. See core/internal/leap.
+// microseconds. It moves the revisions of the backup's roots to the same clock. See core/backup/leap.
 const (
 	firstRestoredTerm  = 1 << 40
 	termsOfRestore     = 100_000

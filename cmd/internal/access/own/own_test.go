@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -149,12 +149,12 @@ func TestDesignNotesNameOnlyWhatExists(t *testing.T) {
 }
 
 func checkUnknownNamesAreFound(t *testing.T, module fs.FS, names declared) {
-	const known = "`core/tree`, `core/tree/doc.go`, `doc.go`, `sdk.Host`, `Tree.Capture`, `tree.Tree.Capture`, `Session.Submit`, " +
-		"`sdk.Op.Path`, `TestTopLevel`, `go test ./core/tree`, `data.min_free`, `/grove/history`, `DESIGN.md`\n"
-	const wrong = "```text\nclient ──► core/forest ──► core/tree\n```\n" +
-		"`core/tree/bark.go`, `bark.go`, `sdk.Guest`, `Tree.Fell`, `Tree.fell`, `txn.Tree.Capture`, `TestNothing`, `go test ./sdk/none`\n"
+	const known = "`core/state/tree`, `core/state/tree/doc.go`, `doc.go`, `sdk.Host`, `Tree.Capture`, `tree.Tree.Capture`, `Session.Submit`, " +
+		"`sdk.Op.Path`, `TestTopLevel`, `go test ./core/state/tree`, `data.min_free`, `/grove/history`, `DESIGN.md`\n"
+	const wrong = "```text\nclient ──► core/forest ──► core/state/tree\n```\n" +
+		"`core/state/tree/bark.go`, `bark.go`, `sdk.Guest`, `Tree.Fell`, `Tree.fell`, `txn.Tree.Capture`, `TestNothing`, `go test ./sdk/none`\n"
 	want := []string{
-		"core/forest", "core/tree/bark.go", "bark.go", "sdk.Guest", "Tree.Fell", "Tree.fell", "txn.Tree.Capture", "TestNothing", "sdk/none",
+		"core/forest", "core/state/tree/bark.go", "bark.go", "sdk.Guest", "Tree.Fell", "Tree.fell", "txn.Tree.Capture", "TestNothing", "sdk/none",
 	}
 	if got := unknownNames(known+wrong, module, names); !slices.Equal(got, want) {
 		t.Errorf("unknown names: %q, want %q", got, want)

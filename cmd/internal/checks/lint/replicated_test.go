@@ -12,12 +12,12 @@ import (
 	"testing"
 )
 
-// replicated lists the packages that the replicated state machine, core/internal/fsm, may reach.
+// replicated lists the packages that the replicated state machine, core/state/fsm, may reach.
 var replicated = []string{
-	"sdk", "core/feed", "core/history", "core/internal/feature", "core/internal/footprint", "core/internal/fsm",
-	"core/internal/holdings", "core/internal/bulk", "core/internal/storage",
-	"core/internal/sessiontable", "core/internal/accounts", "core/internal/keys", "core/internal/leap", "core/internal/varint",
-	"core/replica/batch", "core/roster", "core/tree", "core/txn", "core/internal/public",
+	"sdk", "core/feed", "core/state/history", "core/state/feature", "core/admit/footprint", "core/state/fsm",
+	"core/session/holdings", "core/base/bulk", "core/limits/storage",
+	"core/session/sessiontable", "core/auth/accounts", "core/keys", "core/backup/leap", "core/base/varint",
+	"core/replica/batch", "core/state/roster", "core/state/tree", "core/state/txn", "core/auth/public",
 }
 
 // harmless lists what these packages may use of the impure ones: none of it reads a clock or touches the network.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/core/roster"
+	"github.com/grove-coordination/grove/core/state/roster"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/core/roster"
+	"github.com/grove-coordination/grove/core/state/roster"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
-	"github.com/grove-coordination/grove/core/roster"
+	"github.com/grove-coordination/grove/core/state/roster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/historypolicy"
 	"github.com/grove-coordination/grove/cmd/internal/data/rollback"
-	core "github.com/grove-coordination/grove/core/history"
+	core "github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"

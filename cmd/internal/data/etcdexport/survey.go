@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/access/own"
-	core "github.com/grove-coordination/grove/core/history"
+	core "github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )

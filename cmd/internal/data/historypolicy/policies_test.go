@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	core "github.com/grove-coordination/grove/core/history"
+	core "github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 )
 
 // The cluster has elected a leader after its backup, and has given the lock to another client.

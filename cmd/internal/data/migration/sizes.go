@@ -1,7 +1,7 @@
 package migration
 
 import (
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

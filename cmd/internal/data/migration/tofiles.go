@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/shared/durable"
 )

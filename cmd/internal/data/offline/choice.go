@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 )
 
 // candidate is a cluster in a folder of 'grove backup follow', with its newest state.

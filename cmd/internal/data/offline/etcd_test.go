@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/etcd/snapshot"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

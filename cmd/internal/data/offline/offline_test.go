@@ -21,7 +21,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core/replica/disk"
-	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 

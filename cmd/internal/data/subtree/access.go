@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/shared/digest"

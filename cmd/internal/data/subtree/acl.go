@@ -3,7 +3,7 @@ package subtree
 import (
 	"slices"
 
-	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/core/history"
+	"github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/cmd/internal/data/historypolicy"
-	"github.com/grove-coordination/grove/core/history"
+	"github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"

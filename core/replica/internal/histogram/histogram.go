@@ -4,7 +4,7 @@ package histogram
 import (
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/histogram"
+	"github.com/grove-coordination/grove/core/base/histogram"
 )
 
 // Counter counts durations in buckets whose bounds double. Many goroutines may use it at once.

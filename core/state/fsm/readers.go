@@ -1,0 +1,184 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/grove-coordination/grove/core/state/tree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// aclLog remembers the ACLs of the private changes in the feed. It is not replicated or saved, and decides no write. It has
+// an entry only where the ACL differs from that of the private change before. It shares the ACLs with the tree.
+type aclLog struct {
+	after   int64 // it knows the transactions after this zxid
+	entries []aclEntry
+}
+
+// aclEntry has the ACL of the private changes from one on.
+type aclEntry struct {
+	zxid  int64
+	index int // of the change in its transaction
+	acl   []sdk.ACL
+}
+
+// aclEntryCost is the memory of an aclEntry, and also of an entry of an ACL without its text.
+const aclEntryCost = 40
+
+// trim drops the entries of the changes up to a zxid.
+func (l *aclLog) trim(floor int64) {
+	for len(l.entries) > 1 && l.entries[1].zxid <= floor {
+		l.entries[0], l.entries = aclEntry{}, l.entries[1:]
+		l.after = max(l.after, l.entries[0].zxid)
+	}
+}
+
+// note records the ACL of a private change, and returns the bytes that this takes.
+func (l *aclLog) note(zxid int64, index int, acl []sdk.ACL) (bytes int64) {
+	if last := len(l.entries) - 1; last >= 0 && slices.Equal(l.entries[last].acl, acl) {
+		return 0
+	}
+	l.entries = append(l.entries, aclEntry{zxid, index, acl})
+	return aclEntryCost
+}
+
+// noteReaders records who may see a private change of the feed, and returns the bytes that this takes.
+func (s *State) noteReaders(e *tree.Effect, index int) (bytes int64) {
+	readers := readersOf(e)
+	bytes = s.acls.note(s.Zxid, index, readers)
+	if e.Kind == sdk.ACLChanged {
+		s.closings.applied.add(e.Path, closing{zxid: s.Zxid, acl: e.ACL}, s.Feed.RetainedFloor())
+		bytes += aclEntryCost*int64(len(readers)) + closingBytes(e.Path)
+	}
+	return bytes
+}
+
+// trimReaders frees what the state has kept for the changes that the feed no longer has.
+func (s *State) trimReaders() {
+	floor := s.Feed.RetainedFloor()
+	s.acls.trim(floor)
+	s.closings.applied.trim(floor)
+	s.closings.deletedKeys.trim(floor)
+}
+
+// find returns the ACL of a private change, or nil if it is unknown.
+func (l *aclLog) find(zxid int64, index int) []sdk.ACL {
+	next := sort.Search(len(l.entries), func(i int) bool {
+		return cmp.Or(cmp.Compare(l.entries[i].zxid, zxid), cmp.Compare(l.entries[i].index, index)) > 0
+	})
+	if zxid <= l.after || next == 0 {
+		return nil
+	}
+	return l.entries[next-1].acl
+}
+
+// ACLOf returns who could read a private change of the feed, or nil if that is unknown.
+func (s *State) ACLOf(zxid int64, index int) []sdk.ACL { return s.acls.find(zxid, index) }
+
+// AppliedAfter returns the zxid after which this server has applied the transactions itself. The feed has no ACLs and no
+// details of earlier ones.
+func (s *State) AppliedAfter() int64 { return s.loaded }
+
+// Horizon returns the zxid before which the state knows too little about changes to give them to a reader: it has forgotten
+// an epoch, a space or a closing.
+func (s *State) Horizon() int64 {
+	return max(s.Feed.Horizon(), s.Accounts.FormerFloor(), s.closings.forgotten())
+}
+
+// manyKept is the number of changes at which KeepReadable makes room for all. Growing in steps allocates five times as much.
+const manyKept = 256
+
+// KeepReadable removes, from a transaction of the feed, the changes that some identities may not read. It changes a copy,
+// because the feed shares its changes with all readers. It reports false if it cannot tell for one of them, or if a
+// later ACL hides a change at or below whole, which may be empty; see sdk.Following.WholeBelow. aclOf works like ACLOf.
+func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, whole string, aclOf func(int64, int) []sdk.ACL) (known bool) {
+	if sdk.IsSuper(who) {
+		return true
+	}
+	var kept []sdk.Change
+	for i, c := range t.Changes {
+		if len(kept) == manyKept {
+			kept = slices.Grow(kept, len(t.Changes)-i)
+		}
+		most, least := s.Accounts.Rights(who, c.Path)
+		if most&sdk.PermRead == 0 || s.Accounts.WasInSpace(c.Path, t.Zxid) {
+			continue
+		} else if least&sdk.PermRead != 0 {
+			kept = append(kept, c)
+			continue
+		}
+		_, now, stat, exists := s.Tree.Get(c.Path)
+		var then []sdk.ACL // nil for a public change, and permits all
+		if c.Private {
+			// A node that this transaction has replaced passes the test, but its private delete does not.
+			if then = aclOf(t.Zxid, i); then == nil && exists && stat.Aversion == 0 && stat.Czxid <= t.Zxid && c.Kind != sdk.Deleted {
+				then = now
+			}
+			if then == nil {
+				return false
+			}
+		}
+		could := tree.PermitsAt(s.Accounts, then, who, c.Path, sdk.PermRead)
+		can := tree.PermitsAt(s.Accounts, now, who, c.Path, sdk.PermRead)
+		always := c.Kind == sdk.Deleted || c.Kind == sdk.ACLChanged
+		if could && can {
+			if can, known = s.closings.permit(s.Accounts, who, c.Path, t.Zxid); !known && !always {
+				return false
+			}
+		}
+		if !can {
+			c.Previous = nil
+		}
+		if could && (can || always) {
+			kept = append(kept, c)
+		} else if could && whole != "" && sdk.Below(c.Path, whole) {
+			return false
+		}
+	}
+	if t.Changes = kept; len(kept) == 0 {
+		*t = sdk.Transaction{Zxid: t.Zxid} // a progress mark says nothing of the writer
+	}
+	return true
+}
+
+// readersOf returns the ACL that says who may see a change. A client that loses a node by a change of its ACL must learn
+// that. An empty entry, which permits nothing, divides the new ACL from the former.
+func readersOf(e *tree.Effect) []sdk.ACL {
+	if e.Kind != sdk.ACLChanged {
+		return e.ACL
+	}
+	return slices.Concat(e.ACL, []sdk.ACL{{}}, e.FormerACL)
+}
+
+// newACLOf returns a copy of the new ACL in a result of readersOf, or nil if it is unknown.
+func newACLOf(readers []sdk.ACL) (acl []sdk.ACL) {
+	for _, entry := range readers[:max(slices.Index(readers, sdk.ACL{}), 0)] {
+		entry.Scheme, entry.ID = strings.Clone(entry.Scheme), strings.Clone(entry.ID) // they would keep a whole block in memory
+		acl = append(acl, entry)
+	}
+	return acl
+}
+
+// MarkShutOut leaves Change.Private set only for the changes of ACLs that hide a node's earlier values from a reader who is
+// no superuser. The lists of changes must come from KeepReadable, which has copied them.
+func MarkShutOut(s *State, transactions []sdk.Transaction, who []sdk.Identity) {
+	for _, t := range transactions {
+		for i := range t.Changes {
+			c := &t.Changes[i]
+			c.Private = c.Kind == sdk.ACLChanged && isShutOut(s, who, c.Path, t.Zxid)
+		}
+	}
+}
+
+// isShutOut reports whether an ACL from a zxid on has kept a reader from a node. If that ACL is unknown, it
+// uses the present one.
+func isShutOut(s *State, who []sdk.Identity, path string, zxid int64) bool {
+	if _, least := s.Accounts.Rights(who, path); least&sdk.PermRead != 0 {
+		return false
+	}
+	permitted, known := s.closings.permit(s.Accounts, who, path, zxid)
+	_, now, _, _ := s.Tree.Get(path)
+	return known && !permitted || !tree.PermitsAt(s.Accounts, now, who, path, sdk.PermRead)
+}
