@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
@@ -84,7 +85,7 @@ func (d *dialer) connect(ctx context.Context, giveUp bool) (*conn, error) {
 		case last == nil || !isOver(ctx):
 			last = err
 		}
-		pause(ctx, jitter(wait))
+		sleep.For(ctx, jitter(wait))
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%w; last: %w", ctx.Err(), last)
 		}
@@ -329,11 +330,3 @@ func (d *dialer) prime(c *conn) *conn {
 
 // jitter returns a random duration between half of d and d.
 func jitter(d time.Duration) time.Duration { return d/2 + rand.N(d/2) }
-
-// pause waits, or less when ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // A failover divides the session timeout by these numbers. It leaves a silent server after about a third of the timeout,
@@ -51,12 +53,12 @@ func (f *failover) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		last, latency := progress.last()
 		if wait := timeout/pingDivisor - time.Since(last); wait > 0 {
-			pause(ctx, wait)
+			sleep.For(ctx, wait)
 			continue
 		}
 		silence, cancel := progress.whileSilent(ctx)
 		f.conn.pingOnce()
-		pause(silence, min(max(timeout/replyDivisor, latency*3/2), timeout/3))
+		sleep.For(silence, min(max(timeout/replyDivisor, latency*3/2), timeout/3))
 		if silence.Err() == nil {
 			f.compareServers(silence)
 		}
@@ -81,7 +83,7 @@ func (f *failover) compareServers(ctx context.Context) {
 		f.awaitHealthy(ctx, f.current)
 		stay()
 	})
-	pause(ctx, interval)
+	sleep.For(ctx, interval)
 	for _, server := range servers {
 		checks.Go(func() {
 			for _, e := range f.dialer.resolve(ctx, server, f.current) {
@@ -104,7 +106,7 @@ func (f *failover) checkOnlyAddress(ctx context.Context) {
 	var checks sync.WaitGroup // they end with ctx
 	defer checks.Wait()
 	if f.conn.awaitsWrite() { // a healthy member may be slow to commit, and a move would lose the reply
-		pause(ctx, f.conn.expiry/replyDivisor)
+		sleep.For(ctx, f.conn.expiry/replyDivisor)
 	}
 	searching, found := context.WithCancel(ctx)
 	defer found()
@@ -117,7 +119,7 @@ func (f *failover) checkOnlyAddress(ctx context.Context) {
 				f.leave(ctx, took, slices.Repeat([]attempt{{only, interval + 2*took}}, balancerTries-1)...)
 			}
 		})
-		pause(searching, interval/2)
+		sleep.For(searching, interval/2)
 	}
 	<-searching.Done()
 }
@@ -126,7 +128,7 @@ func (f *failover) checkOnlyAddress(ctx context.Context) {
 // may have delayed the current server too. The random part spreads the clients over the healthy servers.
 func (f *failover) leave(ctx context.Context, took time.Duration, next ...attempt) {
 	interval := f.conn.expiry / checkDivisor
-	pause(ctx, min(took, 2*interval)+jitter(interval/2))
+	sleep.For(ctx, min(took, 2*interval)+jitter(interval/2))
 	if ctx.Err() != nil {
 		return
 	}
@@ -161,7 +163,7 @@ func (f *failover) awaitHealthy(ctx context.Context, e endpoint) (mode string, t
 				return mode, time.Since(began)
 			}
 		}
-		pause(ctx, interval)
+		sleep.For(ctx, interval)
 	}
 	return "", 0
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Run keeps a program in sessions: it opens one, calls serve with it, and opens the next when the session has expired.
@@ -35,7 +36,7 @@ func redial(ctx context.Context, config Config, first bool) (*Client, error) {
 		if err == nil || first || final(err) || ctx.Err() != nil {
 			return c, err
 		}
-		pause(ctx, wait)
+		sleep.For(ctx, wait)
 	}
 }
 

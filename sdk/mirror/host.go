@@ -10,6 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/mirror/internal/asof"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // batch is how many nodes or transactions one call reads.
@@ -87,7 +88,7 @@ func (r reader) send(ctx context.Context, root string, send func(Update) error) 
 		if failed != nil || !interrupted || final(err) || ctx.Err() != nil {
 			return err
 		}
-		sleep(ctx, 4*firstPause)
+		sleep.For(ctx, 4*firstPause)
 	}
 }
 

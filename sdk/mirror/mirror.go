@@ -18,6 +18,7 @@ import (
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // Update is one step of a copy. It leads to a state that the readable nodes have had, and never into a transaction.
@@ -83,7 +84,7 @@ func Keep(ctx context.Context, source Source, root string, use func(Update) erro
 			pause = firstPause
 		}
 		slog.Warn("the copy of a subtree is starting again", "root", root, "error", err)
-		sleep(ctx, pause-rand.N(pause/2)) // copies that have failed together take turns
+		sleep.For(ctx, pause-rand.N(pause/2)) // copies that have failed together take turns
 	}
 }
 
@@ -107,12 +108,4 @@ func final(err error) bool {
 	return slices.ContainsFunc([]error{
 		sdk.CodeNoAuth, sdk.CodeAuthFailed, sdk.CodeAuthRequired, sdk.ErrRevoked, sdk.CodeBadArguments, sdk.CodeUnimplemented,
 	}, func(kind error) bool { return errors.Is(err, kind) })
-}
-
-// sleep waits for a time, or until ctx ends.
-func sleep(ctx context.Context, pause time.Duration) {
-	select {
-	case <-time.After(pause):
-	case <-ctx.Done():
-	}
 }

@@ -2,8 +2,6 @@
 //
 // A TLS client sends an alert when it closes a connection. If the server has closed its socket by then, the kernel answers
 // with a reset, at which tunnels such as kubectl port-forward exit. So the socket stays open until the client closes.
-//
-// adapters, cmd and sdk cannot share an internal package, so each has this file. A test in adapters keeps the copies equal.
 package linger
 
 import (

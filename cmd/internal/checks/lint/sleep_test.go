@@ -41,7 +41,7 @@ func onlySleeps(f *ast.FuncDecl) bool {
 func TestNoCopyOfTheSleep(t *testing.T) {
 	for _, p := range list(t) {
 		name, _ := room(p.ImportPath)
-		if !fits(name, []string{"adapters/...", "cmd/...", "core/..."}) {
+		if !fits(name, []string{"adapters/...", "cmd/...", "core/...", "sdk/..."}) {
 			continue
 		}
 		sleeps := 0
