@@ -51,8 +51,8 @@ type CopyOptions struct {
 // Port says how a store's port for clients is protected.
 type Port = copier.Port
 
-// Copy copies the keys, history and leases of a running etcd to this frontend, with their revisions. It succeeds only if both
-// stores had the same keys at the end.
+// Copy copies the keys, history and leases of a running etcd to this frontend, with their revisions. It succeeds only if
+// both stores had the same keys at the end.
 func Copy(ctx context.Context, from, to grpc.ClientConnInterface, o CopyOptions) (Copied, error) {
 	return o.run(from, to).Run(ctx)
 }

@@ -1,7 +1,7 @@
 // Package keys evaluates transactions on the keys of a counted subtree, with the semantics of etcd.
 //
-// It is pure, and changes nothing: it reads a [View], and returns the result and the writes. core/state/tree applies them, the
-// validators judge them, and a read leaves them unused. So all three agree on what a transaction does.
+// It is pure, and changes nothing: it reads a [View], and returns the result and the writes. core/state/tree applies them,
+// the validators judge them, and a read leaves them unused. So all three agree on what a transaction does.
 package keys
 
 import (

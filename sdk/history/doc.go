@@ -5,6 +5,6 @@
 // writes nodes, with the permissions of that client, and validators check its writes like any other.
 //
 // It does not record history or manage policies. The server records the changes of nodes that have a policy (see
-// core/state/history), and 'grove history on' creates a policy. 'grove manual history-reference' describes the nodes in which the
-// changes are stored.
+// core/state/history), and 'grove history on' creates a policy. 'grove manual history-reference' describes the nodes in
+// which the changes are stored.
 package history

@@ -2,8 +2,8 @@
 // probe is a validator that refuses every write, with a reason that describes the request as it read it (see [Form]). So a
 // library that reads a field wrongly gives another answer than the others.
 //
-// The requests and answers are stored as text in sdk/shared/abi/testdata/vectors.txt, for libraries that are not tested from Go.
-// The package imports neither fmt nor testing, because the Go probe is built with it.
+// The requests and answers are stored as text in sdk/shared/abi/testdata/vectors.txt, for libraries that are not tested
+// from Go. The package imports neither fmt nor testing, because the Go probe is built with it.
 //
 // # Probes
 //
