@@ -4,10 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica/question"
+	"github.com/grove-coordination/grove/core/session/holdings"
 	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/core/state/store"
 	"github.com/grove-coordination/grove/core/state/tree"
@@ -72,6 +74,35 @@ func (c *connections) clientsHere() []clientTold {
 		list = append(list, client)
 	}
 	return list
+}
+
+// Inspect carries out a read as a superuser, and leaves out the data. It needs no leader. The error of a failed read is
+// its code.
+func (n *Node) Inspect(ctx context.Context, op sdk.Op) (result sdk.Result, _ error) {
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return result, err
+	}
+	var code sdk.Code
+	n.store.View(func(s *fsm.State) { result, code = s.Tree.Read([]sdk.Identity{sdk.Super}, &op) })
+	result.Data = nil
+	return result, code.Err()
+}
+
+// LeaseUsers returns the user that has asked for a lease or, if that is unknown, the identities that may renew it.
+func (n *Node) LeaseUsers(id int64) (users []string) {
+	n.store.View(func(s *fsm.State) {
+		if user := s.Holdings.UserOfLease(id); user != "" && user != holdings.Anyone {
+			users = []string{user}
+			return
+		}
+		_, acl, _, _ := s.Tree.Get(sdk.LeasesRoot + "/" + strconv.FormatInt(id, 10))
+		for _, entry := range acl {
+			if shown := entry.Shown(); entry.Perms&sdk.PermWrite != 0 && shown != sdk.Anyone {
+				users = append(users, shown.Scheme+":"+shown.ID)
+			}
+		}
+	})
+	return users
 }
 
 // listed is how much is copied for a list before the state is let go for others.

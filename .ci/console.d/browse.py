@@ -25,6 +25,7 @@ import view_overview
 import view_search
 import view_subtrees
 import view_validators
+import whole_page
 import with_dex
 from grove_api import Api, server, wait
 from page import PROXY_HOST, Page
@@ -91,6 +92,11 @@ def main() -> None:
         views = view_overview, view_nodes, view_subtrees, view_search, view_validators, view_lists, view_consumers
         checks = [check for view in (*views, view_hosts, behind_proxy) for check in view.CHECKS]
         run_single(grove, folder / "single", page, checks, view_nodes.fill, *nats, f"--http.hosts={PROXY_HOST}")
+        run_single(grove, folder / "whole", page, whole_page.CHECKS, whole_page.fill)
+        run_single(grove, folder / "operator", page, [view_lists.finds_hidden_holders], await_accounts)
+        key, certificate = secured_cluster.certify(folder)
+        tls = f"--nats.tls_cert={certificate}", f"--nats.tls_key={key}"
+        run_single(grove, folder / "tls", page, [view_overview.shows_nats_with_tls], lambda _: None, *nats, *tls)
         run_single(grove, folder / "keys", page, view_keys.CHECKS, view_keys.fill, etcd)
         run_single(grove, folder / "huge", page, [view_nodes.cuts_huge_data], lambda _: None, "--zookeeper.max_frame=9MiB")
         run_secured(grove, folder, page)

@@ -48,6 +48,12 @@ class Api:
     def url(self) -> str:
         return self.told(r"(https://[\d.:]+)" if self.tls else r"(http://\S+)\s+/v1")
 
+    def restart(self) -> None:
+        """Starts a server again that has been killed. Its ports for clients change."""
+        self.process.wait()
+        with self.log.open("w", encoding="utf8") as out:
+            self.process = subprocess.Popen(self.process.args, stdout=out, stderr=out)
+
     def command(self, *arguments: str) -> list[str]:
         """Returns a command line of grove for this server."""
         return [self.grove, "--server", self.told(r"ZooKeeper clients\s+([\d.:]+)"), "--timeout", "1m", *arguments]
@@ -106,11 +112,12 @@ def server(grove: str, folder: pathlib.Path, *flags: str, tls: ssl.SSLContext | 
     command += [f"--listen.{name}=127.0.0.1:0" for name in ("zookeeper", "admin", "peer", "http")]
     with (folder / "log").open("w", encoding="utf8") as out:
         process = subprocess.Popen([*command, "--nats.enabled=false", *flags], stdout=out, stderr=out)
+    api = Api(grove, process, folder / "log", tls)
     try:
-        yield Api(grove, process, folder / "log", tls)
+        yield api
     finally:
-        process.terminate()
-        process.wait()
+        api.process.terminate()
+        api.process.wait()
 
 
 @contextmanager

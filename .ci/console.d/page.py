@@ -118,10 +118,11 @@ class Page:
     def count(self, selector: str) -> int:
         return int(self.run("return document.querySelectorAll(arguments[0]).length", selector))
 
-    def has_tabs(self, *last: str) -> None:
-        """Waits until the header has the links that every caller gets, and after them exactly these."""
-        wanted = ["Overview", "Nodes", "Search", "Validators", "Locks", "Sessions", "Watches", "Members", *last]
-        wait(lambda: self.text("nav").split() == wanted, lambda: f"the tabs are {wanted}, not {self.text('nav')!r}")
+    def has_tabs(self, *more: str) -> None:
+        """Waits until the side bar has the links that every caller gets, and besides them exactly these."""
+        wanted = {"Overview", "Nodes", "Search", "Validators", "Locks", "Sessions", "Watches", "Members", *more}
+        script = "return [...document.querySelectorAll('#views a:not([hidden])')].map(one => one.textContent)"
+        wait(lambda: set(self.run(script)) == wanted, lambda: f"the tabs are {wanted}, not {self.run(script)}")
 
     def sees(self, selector: str, text: str) -> None:
         """Waits until an element has a text."""

@@ -1,26 +1,33 @@
 """Checks the console of three members with TLS, a required login and a closed root, and then lets the members fail."""
 
+import http.client
 import pathlib
 import ssl
 import subprocess
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 
 from grove_api import Api, acl, server, wait
 from page import Page
 from view_overview import most
 
 
-@contextmanager
-def cluster(grove: str, folder: pathlib.Path) -> Iterator[list[Api]]:
-    """Runs the members."""
-    folder.mkdir()
+def certify(folder: pathlib.Path) -> tuple[str, str]:
+    """Returns the files of a new key and its certificate."""
     key, certificate = str(folder / "key.pem"), str(folder / "certificate.pem")
     subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "365",
          "-subj", "/CN=grove", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
         check=True, capture_output=True,
     )  # fmt: skip
+    return key, certificate
+
+
+@contextmanager
+def cluster(grove: str, folder: pathlib.Path) -> Iterator[list[Api]]:
+    """Runs the members."""
+    folder.mkdir()
+    key, certificate = certify(folder)
     ports = subprocess.check_output([pathlib.Path(__file__).parent.parent / "ports", "3"], text=True).split()
     peers = {f"n{i + 1}": f"127.0.0.1:{port}" for i, port in enumerate(ports)}
     flags = [
@@ -105,6 +112,45 @@ def collects_denials(page: Page, members: list[Api]) -> None:
     page.sees(".rules", "/sized/*\t3\t0\t3\t0")  # the counters of all members
 
 
+def sends_clients_away(member: Api) -> bool:
+    with closing(http.client.HTTPSConnection(member.url.removeprefix("https://"), context=member.tls)) as connection:
+        connection.request("GET", "/v1/status")
+        return connection.getresponse().getheader("Connection") == "close"
+
+
+def works_without_quorum(page: Page, members: list[Api]) -> None:
+    """With two dead members the page loads over HTTP/2, an administrator logs in and finds them, and the views recover."""
+    own, *others = members
+    own.send("POST", "users", {"name": "root", "password": "root's", "roles": ["admin"]})
+    own.create("/outage", "survives")
+    for member in others:
+        member.process.kill()
+    wait(lambda: not own.send("GET", "status")["serving"], "the last member stops serving")
+    wait(lambda: sends_clients_away(own), "the member asks its clients to go elsewhere")
+    for _ in range(8):
+        page.load(own.url)
+        page.sees("dialog .why", "requires a login")
+    assert page.run("return performance.getEntriesByType('navigation')[0].nextHopProtocol") == "h2"
+    page.log_in("root", "wrong")
+    page.sees("dialog .error", "The password is wrong, or")
+    page.log_in("root", "root's")
+    page.sees("#login", "root (administrator)")
+    page.sees(".health", "Not serving\nn2, n3 are unavailable")
+    page.sees(".tiles", "1 of 3\nmembers up, no quorum")
+    page.picture("overview-outage")
+    page.click("Members", "nav")
+    wait(lambda: page.count(".members .badge.error") == 2, "the view names the dead members")
+    page.picture("members-outage")
+    page.open("/outage")
+    page.sees(".node .error", "leader")
+    for member in others:
+        member.restart()
+    page.sees(".data", "survives")
+    page.sees("#tree", "outage")
+    page.lacks("#notice.failed:not([hidden])")
+    settle(members)
+
+
 def next_sample(page: Page) -> None:
     """Waits until the first chart has another sample."""
     curve = "return document.querySelector('.curve').getAttribute('d')"
@@ -142,4 +188,4 @@ def shows_failures(page: Page, members: list[Api]) -> None:
     page.picture("overview-stale")
 
 
-CHECKS = (tells_logins_apart, keeps_private, collects_denials)  # they need a leader that stays
+CHECKS = (tells_logins_apart, keeps_private, collects_denials, works_without_quorum)

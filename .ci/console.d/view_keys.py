@@ -46,7 +46,7 @@ def lists_keys(page: Page, api: Api) -> None:
     """The keys have their own names, revisions and leases, and stay text."""
     page.load(api.url)
     page.has_tabs("Keys", "Leases")  # NATS is off
-    page.type("body", "9")
+    page.type("body", "4")
     page.sees(".progress", "100 keys at revision 126.")
     page.sees("tbody tr:nth-child(1)", r"/db//50%/\xff\x00")
     page.sees("tbody tr:nth-child(1)", r"\xfe\xfe … 2.0 KiB")

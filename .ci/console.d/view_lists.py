@@ -2,6 +2,7 @@
 
 from grove_api import Api, acl, running, wait
 from page import Page
+from view_access import log_in
 
 HOLDERS, WAITING = "tbody td:nth-child(2)", "tbody td:nth-child(3)"
 
@@ -26,6 +27,7 @@ def shows_readers(page: Page, api: Api) -> None:
     page.finish("Cancel")
     page.open("locks")
     page.click("Revoke", "tr:nth-child(2)")
+    page.sees("dialog", "It loses 2 locks: /rw, /web-job.")
     page.finish("Revoke the lease")
     assert api.send("GET", "lock?path=/web-job")["holder"] is None
     page.sees("h1", "0 locks")
@@ -59,6 +61,8 @@ def ends_sessions(page: Page, api: Api) -> None:
             page.sees(HOLDERS, "digest:ann")
             page.sees(WAITING, "digest:bob session 0x")
             page.click("End", "tbody")
+            page.sees("dialog h2", "digest:ann?")
+            page.sees("dialog", "It loses 1 lock: /job.")
             page.finish("End the session")
             page.sees(HOLDERS, "digest:bob")
             page.open("sessions")
@@ -71,13 +75,13 @@ def ends_sessions(page: Page, api: Api) -> None:
 
 
 def lists_leases(page: Page, api: Api) -> None:
-    """A user sees the leases that it may use, page by page. A logout hides them, and closes the editor."""
+    """A user filters, sorts and pages the leases that it may use. A logout hides them, and closes the editor."""
     lease = api.send("POST", "lease", {"ttl": 7_200_000})["lease"]
     put = {"op": "put", "path": "/leased", "data": "private", "lease": lease, "acl": acl("cdrwa auth:")}
     api.send("POST", "multi", {"ops": [put]})
     others = [api.send("POST", "lease", {"ttl": 3_600_000})["lease"] for _ in range(100)]
     page.click("Leases", "nav")
-    page.sees("main", "You may not use")
+    page.sees("main", "leases that you may not use")
     assert lease not in page.text("main")
     page.open("login")
     page.log_in("super", "admin")
@@ -85,11 +89,21 @@ def lists_leases(page: Page, api: Api) -> None:
     page.sees(".leases", "/leased")
     page.picture("leases")
     page.click("Next page")
+    page.sees(".listing", "51–100 of 101")
+    page.click("Previous page")
+    page.click("TTL", "thead")
+    page.sees("tbody tr", "3,600 s")
+    page.click("TTL", "thead")
+    page.sees("tbody tr", "7,200 s")
+    page.type("main [name=filter]", "3,600 revoke")
+    page.sees(".listing", "Nothing matches")
+    page.replace("main [name=filter]", f"3,600 {int(others[-1]):016x}")
+    page.sees(".listing", "the filter hides 100")
     page.sees(".leases", others[-1])
     page.click("Revoke", ".leases", -1)
     page.finish("Revoke the lease")
     assert api.status("GET", f"lease?lease={others[-1]}") == 404
-    page.click("First page")
+    page.replace("main [name=filter]", "/leased")
     page.click("/leased", ".leases")
     page.click("Edit")
     page.append(".editor textarea", " and typed")
@@ -100,6 +114,31 @@ def lists_leases(page: Page, api: Api) -> None:
     assert not page.count(".editor") and not page.browser.get_cookies()
     for one in (lease, *others[:-1]):
         api.send("DELETE", f"lease?lease={one}")
+
+
+def finds_hidden_holders(page: Page, api: Api) -> None:
+    """An operator finds the holders of locks in a space that it may not read. Another user learns that locks are missing."""
+    api.send("POST", "spaces", {"name": "shop", "path": "/shop"})
+    api.send("POST", "roles", {"name": "ops", "rights": ["sessions"]})
+    for name, roles in (("olga", ["ops"]), ("reporter", ["shop.owner"]), ("eve", [])):
+        api.send("POST", "users", {"name": name, "password": "secret", "roles": roles})
+    lease = api.send("POST", "lease", {"ttl": 3_600_000}, "reporter:secret")["lease"]
+    api.send("POST", "lock", {"path": "/shop/web", "lease": lease}, "reporter:secret")
+    with running(api.command("--user", "reporter:secret", "lock", "/shop/report", "--", "cat")):
+        page.load(api.url, "locks")
+        log_in(page, "eve", "secret")
+        page.sees(".omitted", "leaves out locks in spaces that you may not read")
+        log_in(page, "olga", "secret")
+        page.sees(".locks", "/shop/report\t\n127.0.0.1 reporter session 0x")
+        page.sees(".locks", f"/shop/web\t\nreporter lease {lease}")
+        assert not page.text(".omitted") and "Revoke" not in page.text(".locks"), page.text("main")
+        page.picture("locks-of-operator")
+        page.open("sessions")
+        page.sees("tbody tr", "/shop/report")
+        page.click("End", "tbody")
+        page.sees("dialog", "It loses 1 lock: /shop/report.")
+        page.finish("End the session")
+        wait(lambda: not api.send("GET", "lock?path=/shop/report")["holder"], "the lock is free")
 
 
 def forgets_refused_login(page: Page, _: Api) -> None:

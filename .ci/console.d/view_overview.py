@@ -37,4 +37,10 @@ def shows_health(page: Page, api: Api) -> None:
     page.sees(".tiles", "sessions")
 
 
+def shows_nats_with_tls(page: Page, api: Api) -> None:
+    """The address of NATS says that its port has TLS."""
+    page.load(api.url)
+    page.sees(".frontends", "tls://127.0.0.1")
+
+
 CHECKS = (shows_health,)

@@ -18,7 +18,7 @@ def searches(page: Page, _: Api) -> None:
     page.picture("search")
     page.click("/app/evil")
     page.sees(".data", "onerror")
-    page.type("#tree", "3")
+    page.type("#tree", "4")
     page.sees("table", "/app/evil")
 
 

@@ -80,6 +80,9 @@ type Config struct {
 	Counters  func() Counters      // what this server has done since its start
 	Frontends func(super bool) any // lists the plugin processes, shown as JSON; super says that the caller has the right members
 
+	// Inspector may be nil. The list of locks then has only what the caller can read, and /v1/whoami needs a leader.
+	Inspector Inspector
+
 	Consumers ConsumerLister // nil: /v1/consumers is not implemented
 
 	// Uses lists the uses that a caller with these identities may see; nil: /v1/uses is not implemented.

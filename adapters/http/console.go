@@ -50,6 +50,12 @@ var kindsOfFiles = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
 }
 
+// isOfConsole reports whether a request loads the page or comes from it. The page needs its connection in an outage: with
+// HTTP/2, the end of that connection fails the page's other requests.
+func isOfConsole(r *http.Request) bool {
+	return r.URL.Path == "/" || strings.HasPrefix(r.URL.Path, "/console/") || r.Header.Get("Grove-Console") != ""
+}
+
 // consoleFile returns a file of the page, and reports whether there is one at this address. All
 // callers get the same files, so these need no login, and other sites may link to them.
 func consoleFile(c *call, offered func() []Provider) (raw, bool) {

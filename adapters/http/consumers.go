@@ -3,14 +3,15 @@ package http
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// ConsumerLister returns the consumers of NATS, shown as JSON. An administrator gets all. Another caller has logged in to
-// some accounts, and may see the streams of accounts with some IDs.
-type ConsumerLister func(ctx context.Context, admin bool, accounts []string, streams []int64) (any, error)
+// ConsumerLister returns the consumers of NATS, shown as JSON. An operator with the right sessions gets all. Another
+// caller has logged in to some accounts, and may see the streams of accounts with some IDs.
+type ConsumerLister func(ctx context.Context, all bool, accounts []string, streams []int64) (any, error)
 
 var errNoConsumers = &failure{http.StatusServiceUnavailable, "Busy", "the NATS frontend of this server does not answer: see /v1/frontends"}
 
@@ -31,7 +32,8 @@ func (h consumers) getConsumers(c *call) (any, error) {
 		return nil, explained(sdk.CodeUnimplemented).saying("this server has no NATS stream: see the keys nats.enabled and nats.jetstream")
 	}
 	var streams []int64
-	if !me.Admin && len(me.Accounts) > 0 {
+	all := slices.Contains(me.Rights, access.RightSessions)
+	if !all && len(me.Accounts) > 0 {
 		if streams, err = visibleStreams(c); err != nil {
 			return nil, err
 		}
@@ -39,7 +41,7 @@ func (h consumers) getConsumers(c *call) (any, error) {
 	if me.Token != nil && me.Token.Limit != nil { // the account's consumers on the shared stream may exceed the limit
 		me.Accounts = nil
 	}
-	list, err := h.list(c.ctx, me.Admin, me.Accounts, streams)
+	list, err := h.list(c.ctx, all, me.Accounts, streams)
 	if err != nil {
 		return nil, errNoConsumers
 	}

@@ -61,7 +61,7 @@ func (h members) getDoctor(c *call) (any, error) {
 // audience returns how much the caller may learn, or an error if it may not read the members. A server that opens no session
 // cannot check that permission, so it treats every caller as the audience Public.
 func (h members) audience(c *call) (Audience, error) {
-	if !h.serving(c) {
+	if !serving(c) {
 		return Public, nil
 	}
 	super := false
@@ -70,7 +70,7 @@ func (h members) audience(c *call) (Audience, error) {
 		super, err = mayLearnAll(c)
 	}
 	switch {
-	case err != nil && h.serving(c):
+	case err != nil && serving(c):
 		return Public, err
 	case err != nil:
 		return Public, nil
@@ -90,8 +90,8 @@ func mayLearnAll(c *call) (bool, error) {
 	return !view.partial, err
 }
 
-func (h members) serving(c *call) bool {
-	status, err := h.host.Status(c.ctx)
+func serving(c *call) bool {
+	status, err := c.callers.host.Status(c.ctx)
 	return err == nil && status.Serving
 }
 

@@ -86,6 +86,7 @@ func (l locks) getLease(c *call) (any, error) {
 const (
 	mostListedLeases = 1000
 	mostLeasedPaths  = 20
+	mostLeases       = 5000
 )
 
 // listedLease is a lease in a page.
@@ -94,6 +95,7 @@ type listedLease struct {
 	Left      int64    `json:"left"` // milliseconds
 	NodeCount int      `json:"node_count"`
 	Nodes     []string `json:"nodes"`
+	Who       []string `json:"who,omitempty"`
 }
 
 // leasePage is the answer to one request for leases.
@@ -109,11 +111,16 @@ func (l locks) getLeases(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	ids, err := leasesAfter(c)
+	after, err := c.query.number("after", math.MinInt64, math.MinInt64, math.MaxInt64)
 	if err != nil {
 		return nil, err
 	}
-	view, err := viewOf(c)
+	ids, err := leaseIDs(c)
+	if err != nil {
+		return nil, err
+	}
+	ids = slices.DeleteFunc(ids, func(id int64) bool { return id <= after })
+	seer, err := l.sessions.newSeer(c)
 	if err != nil {
 		return nil, err
 	}
@@ -131,28 +138,24 @@ func (l locks) getLeases(c *call) (any, error) {
 		case err != nil:
 			return nil, err
 		default:
-			found, paths := leaseOf(m.Result.Attributes), view.filter(m.Result.Children)
+			found, paths := leaseOf(m.Result.Attributes), seer.view.filter(m.Result.Children)
 			left := min(max(m.Result.Stat.Mtime+found.TTL-time.Now().UnixMilli(), 0), found.TTL)
-			page.Leases = append(page.Leases, listedLease{found, left, len(paths), slices.Clone(paths[:min(len(paths), mostLeasedPaths)])})
+			first := slices.Clone(paths[:min(len(paths), mostLeasedPaths)])
+			page.Leases = append(page.Leases, listedLease{found, left, len(paths), first, seer.usersOfLease(id, first...)})
 		}
 	}
 	return page, nil
 }
 
-// leasesAfter returns the ids of the leases after the one in the parameter after, in ascending order.
-func leasesAfter(c *call) (ids []int64, err error) {
-	after, err := c.query.number("after", math.MinInt64, math.MinInt64, math.MaxInt64)
-	if err != nil {
-		return nil, err
-	}
+// leaseIDs returns the ids of all leases, in ascending order.
+func leaseIDs(c *call) (ids []int64, err error) {
 	all, err := c.do(sdk.Op{Kind: sdk.OpGetChildren, Path: sdk.LeasesRoot})
 	if all.Code == sdk.CodeNoNode {
 		return nil, nil
 	}
 	for _, name := range all.Result.Children {
-		if id, _ := strconv.ParseInt(name, 10, 64); id > after { // only the server names these nodes
-			ids = append(ids, id)
-		}
+		id, _ := strconv.ParseInt(name, 10, 64) // only the server names these nodes
+		ids = append(ids, id)
 	}
 	slices.Sort(ids)
 	return ids, err

@@ -59,10 +59,12 @@ type logins struct {
 	wrongPassword func(mechanism, user, password string) bool
 	edition       func() uint64
 	guard         sdk.LoginGuard
+	inspector     Inspector
 }
 
 func newLogins(cfg *Config, host sdk.Host) *logins {
-	return &logins{host, rand.Text(), sdk.Requirement{Schemes: cfg.Require}, cfg.Subject, cfg.Login, cfg.WrongPassword, cfg.Edition, cfg.Logins}
+	require := sdk.Requirement{Schemes: cfg.Require}
+	return &logins{host, rand.Text(), require, cfg.Subject, cfg.Login, cfg.WrongPassword, cfg.Edition, cfg.Logins, cfg.Inspector}
 }
 
 func (g *logins) routes() []route { return []route{{"GET /v1/whoami", "path", plain, g.whoAmI}} }
@@ -299,6 +301,10 @@ type identity struct {
 // also lists the nodes near that path which prove the password. One request does this, so that a wrong password counts as
 // one failed login.
 func (g *logins) whoAmI(c *call) (any, error) {
+	if g.inspector != nil && !serving(c) { // no session can open, and an operator must still be able to log in
+		who, account, err := g.inspector.Identify(c.ctx, c.proof.who, c.proof.user, c.proof.password)
+		return identity{Who: names(who), Super: sdk.IsSuper(who), WrongPassword: g.isWrong(&c.proof), Account: account}, err
+	}
 	m, err := c.do(sdk.Op{Kind: sdk.OpWhoAmI})
 	me := identity{Who: names(m.Result.Who), Super: sdk.IsSuper(m.Result.Who), WrongPassword: g.isWrong(&c.proof)}
 	if err == nil && credentialIn(m.Result.Who) != "" {

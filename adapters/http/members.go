@@ -42,12 +42,14 @@ type member struct {
 	DiskFree *uint64 `json:"disk_free_bytes,omitempty"`
 }
 
+// getMembers answers also while the server serves no sessions, and then leaves out the versions and the disks.
 func (h members) getMembers(c *call) (any, error) {
-	if _, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: membersPath}); err != nil {
+	audience, err := h.audience(c)
+	if err != nil {
 		return nil, err
 	}
 	var vitals map[string]Vitals
-	if h.doctor != nil {
+	if h.doctor != nil && audience != Public {
 		vitals = h.doctor.Vitals(c.ctx)
 	}
 	states := h.host.MemberStates(c.ctx)

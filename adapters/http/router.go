@@ -31,7 +31,9 @@ type router struct {
 // each outage.
 func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving context.Context, outages *sdk.OutageSignal) *router {
 	logins := newLogins(cfg, host)
-	sessions := &sessions{host: host, showAddresses: cfg.ShowAddresses, listing: places.New(1, "lists of sessions")}
+	sessions := &sessions{
+		host: host, showAddresses: cfg.ShowAddresses, inspector: cfg.Inspector, listing: places.New(1, "lists of sessions"),
+	}
 	snapshots, shared := places.New(maxSnapshots, "snapshots"), newCallers(serving, host, cfg, false)
 	return &router{
 		sites: cfg.Hosts, logins: logins,
@@ -72,7 +74,7 @@ func (h *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header.Set("Cache-Control", "no-store")
 	header.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'; sandbox")
 	header.Set("Referrer-Policy", "no-referrer")
-	if outage, _ := h.blank.outages.Current(); outage != sdk.NoOutage {
+	if outage, _ := h.blank.outages.Current(); outage != sdk.NoOutage && !isOfConsole(r) {
 		header.Set("Connection", "close") // a balancer can then choose another member
 	}
 	account := openAccount(h.blank.callers.host, w, r)

@@ -80,10 +80,16 @@ func (s *searcher) readLeases() error {
 	if wanted, err := s.call.query.flag("leases"); !wanted {
 		return err
 	}
-	paths, _, err := leasedNodes(s.call)
-	s.leased = make(map[string]bool, len(paths))
-	for _, path := range paths {
-		s.leased[path] = true
+	ids, err := leaseIDs(s.call)
+	s.leased = make(map[string]bool)
+	for _, id := range ids[:min(len(ids), mostLeases)] {
+		m, err := s.call.do(sdk.Op{Kind: sdk.OpGetLease, Lease: id, Version: sdk.AnyVersion})
+		if err != nil && !isHiddenOrGone(m.Code) {
+			return err
+		}
+		for _, path := range m.Result.Children {
+			s.leased[path] = true
+		}
 	}
 	return err
 }

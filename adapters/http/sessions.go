@@ -23,6 +23,7 @@ const (
 type sessions struct {
 	host          sdk.Host
 	showAddresses bool         // to every caller; otherwise only with the right sessions
+	inspector     Inspector    // may be nil
 	listing       *places.Pool // the request that lists sessions has the only place
 }
 
@@ -69,11 +70,14 @@ func (h *sessions) getSessions(c *call) (any, error) {
 		return nil, err
 	}
 	seer.clients = h.host.Clients(c.ctx)
-	all = slices.DeleteFunc(all[first(all, after):], func(s sdk.SessionState) bool { return seer.hides(&s) })
+	all = all[first(all, after):]
+	total := len(all)
+	all = slices.DeleteFunc(all, func(s sdk.SessionState) bool { return seer.hides(&s) })
 	page := struct {
 		Sessions []session `json:"sessions"`
-		Next     string    `json:"next,omitempty"` // what the next request has as after; "" after the last page
-	}{Sessions: make([]session, 0, min(len(all), int(limit)))}
+		Hidden   int       `json:"hidden,omitempty"` // the sessions of other teams, on this page and the later pages
+		Next     string    `json:"next,omitempty"`   // what the next request has as after; "" after the last page
+	}{Sessions: make([]session, 0, min(len(all), int(limit))), Hidden: total - len(all)}
 	if len(all) > int(limit) {
 		all = all[:limit]
 		page.Next = sessionID(all[limit-1].ID)
@@ -206,23 +210,32 @@ func (h *sessions) getWatches(c *call) (any, error) {
 // seer shows sessions and watches as far as a caller may know of them.
 type seer struct {
 	call          *call
+	inspector     Inspector // may be nil
 	showAddresses bool
 	me            access.Caller
 	view          view
 	own           int64
+	spaces        []access.Space      // that the caller may see, if it owns any
 	answers       map[string]sdk.Code // to the caller's reads of nodes
 
 	clients map[int64]sdk.ClientState // by session
 }
 
 func (h *sessions) newSeer(c *call) (*seer, error) {
-	s := &seer{call: c, showAddresses: h.showAddresses, answers: make(map[string]sdk.Code)}
+	s := &seer{call: c, inspector: h.inspector, showAddresses: h.showAddresses, answers: make(map[string]sdk.Code)}
 	var err error
 	if s.me, err = standingOf(c); err != nil {
 		return nil, err
 	}
 	if s.view, err = viewOf(c); err != nil {
 		return nil, err
+	}
+	if len(s.me.Owns) > 0 {
+		reply, err := askAllPages(c, access.Request{Do: access.ListSpaces})
+		if err != nil {
+			return nil, err
+		}
+		s.spaces = reply.Spaces
 	}
 	return s, c.as(func(own *caller) error {
 		s.own = own.session.Info().ID
@@ -231,6 +244,27 @@ func (h *sessions) newSeer(c *call) (*seer, error) {
 }
 
 func (s *seer) isOperator() bool { return slices.Contains(s.me.Rights, access.RightSessions) }
+
+// seesUsers reports whether the caller may learn who holds some nodes: it is an operator, or owns the space of a node.
+func (s *seer) seesUsers(paths ...string) bool {
+	return s.isOperator() || slices.ContainsFunc(paths, func(path string) bool { return slices.Contains(s.me.Owns, spaceAt(s.spaces, path)) })
+}
+
+// clientOf returns the address and the identities of a session's client, as far as the caller may see them. The session has
+// the nodes at the paths.
+func (s *seer) clientOf(session int64, paths ...string) (address string, who []string) {
+	own := s.isOperator() || session == s.own
+	named := own || s.seesUsers(paths...)
+	for _, id := range s.clients[session].Who {
+		switch {
+		case id.Scheme != "ip" && named:
+			who = append(who, names([]sdk.Identity{id})...)
+		case id.Scheme == "ip" && (own || s.showAddresses):
+			address = id.ID
+		}
+	}
+	return address, who
+}
 
 // hides reports whether a session may be that of another team: it has logged in to another account or has nodes, and the
 // caller's view has none of these nodes. An operator learns of every session, and so does a caller that reads all spaces.
@@ -262,14 +296,9 @@ func (s *seer) show(state *sdk.SessionState) (session, error) {
 	if connected {
 		shown.Member, shown.Connected = conn.Member, conn.Connected.UnixMilli()
 	}
-	known := s.isOperator() || state.ID == s.own
-	for _, id := range conn.Who {
-		switch {
-		case id.Scheme != "ip" && known:
-			shown.Who = append(shown.Who, names([]sdk.Identity{id})...)
-		case id.Scheme == "ip" && (known || s.showAddresses):
-			shown.Address = id.ID
-		}
+	shown.Address, shown.Who = s.clientOf(state.ID, ephemerals...)
+	if s.isOperator() { // the end of the session deletes the hidden nodes too
+		shown.EphemeralCount = len(state.Ephemerals)
 	}
 	for _, path := range ephemerals {
 		if len(shown.Ephemerals) == mostEphemerals {

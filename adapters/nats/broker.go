@@ -101,8 +101,11 @@ func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker
 	}
 	f.settings.Listen = server.NATS.Addr().String() // a restarted server gets the same port
 	address := "nats://" + f.settings.Listen
+	if f.settings.TLSCert != "" {
+		address = "tls://" + f.settings.Listen
+	}
 	b.address = func() string { return address }
-	f.log.Info("the embedded NATS server has started", "listen", address, "store", f.settings.StoreDir)
+	f.log.Info("the embedded NATS server has started", "listen", "nats://"+f.settings.Listen, "store", f.settings.StoreDir)
 	return b, nil
 }
 

@@ -199,6 +199,7 @@ func TestConsumersAndRulesOfEachAccount(t *testing.T) {
 
 	for _, line := range []string{
 		"user add ann --password secret", "user add bob --password secret", "user add cat --password secret",
+		"role add ops sessions", "user add olga --password secret --role ops",
 		"space add shop /shop --owner ann", "stream set ann /shop", "create -p /public/a", "create /shop/a", "create /shop/b",
 		"validator install wide --path /** --cel size(path)<100", "validator install narrow --path /public/b --cel size(path)<100",
 	} {
@@ -225,7 +226,7 @@ func TestConsumersAndRulesOfEachAccount(t *testing.T) {
 	ann, bob := entry{"of-ann", 2}, entry{"of-bob", 1}
 	s.until("each sees its own", func() bool {
 		return slices.Equal(consumers("super"), []entry{ann, bob}) && slices.Equal(consumers("ann"), []entry{ann}) &&
-			slices.Equal(consumers("bob"), []entry{bob})
+			slices.Equal(consumers("bob"), []entry{bob}) && slices.Equal(consumers("olga"), []entry{ann, bob})
 	})
 	if got := slices.Concat(consumers("cat"), consumers("")); len(got) > 0 {
 		t.Errorf("strangers see %v", got)

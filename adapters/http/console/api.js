@@ -6,13 +6,31 @@ import { rulePath } from "./rulepaths.js";
 // A proxy may serve the page below a path, so the address of the API is relative to that of this file.
 const base = new URL("../v1/", import.meta.url);
 
-let authorization = "", refused;
+// Without HTTP/2, all tabs share six connections to a server, so no tab may keep a connection for its watch.
+const sharesConnections = !/^h[23]/.test(performance.getEntriesByType("navigation")[0]?.nextHopProtocol);
+
+let authorization = "", refused, readFailed = false;
+
+/** @param {number} milliseconds */
+export const sleep = (milliseconds) => new Promise((resolve) => setTimeout(resolve, milliseconds));
+
+/** Reports whether a read has failed for a temporary reason since the last call. */
+export function takeFailedRead() {
+  const failed = readFailed;
+  readFailed = false;
+  return failed;
+}
 
 /** An error as the server names it, such as NoNode. unknown says that a write may have been made; otherwise it was refused. */
 export class Failure extends Error {
   constructor(status, name, message, unknown = false) {
     super(message);
     Object.assign(this, { status, name, unknown });
+  }
+
+  /** The same request may succeed later. */
+  get temporary() {
+    return this.status === 0 || this.status > 501;
   }
 }
 
@@ -35,7 +53,7 @@ export function setLogin(login, onRefusal) {
 /** Asks what a login would gain near a path. It sends one request, because a server counts each with a wrong password. */
 export async function tryLogin(login, path) {
   try {
-    return await (await send("GET", "whoami", { path }, undefined, undefined, login)).json();
+    return await (await send("GET", "whoami", { path, sync: false }, undefined, undefined, login)).json();
   } catch (error) {
     if (error.status !== 400 || path === "/") throw error;
     return tryLogin(login, "/"); // the address of the page has no valid path
@@ -43,7 +61,7 @@ export async function tryLogin(login, path) {
 }
 
 /** Lets a token revoke itself. The request outlasts the page. */
-export const revoke = (id, login) => send("DELETE", "tokens", { id }, undefined, undefined, login, true);
+export const revoke = (id, login) => send("DELETE", "tokens", { id }, undefined, AbortSignal.timeout(8000), login, true);
 
 async function send(method, path, query, body, signal, trial, keepalive = false) {
   const login = trial ?? authorization;
@@ -70,14 +88,23 @@ async function send(method, path, query, body, signal, trial, keepalive = false)
 
 /** Returns the answer to a write, and shows its warnings of validators. The answer to a copy has them as texts, among others. */
 async function write(...request) {
-  const answer = await (await send(...request)).json().catch(() => Promise.reject(noAnswer(request[0])));
+  const login = authorization, answer = await (await send(...request)).json().catch(() => Promise.reject(noAnswer(request[0])));
+  if (login !== authorization) throw new Failure(401, "LoginEnded", "the last login's change was made", true); // the answer may have a token
   const needsPath = ({ validator, path, reason }) => !reason.startsWith(`${path}: `) && path !== rulePath(validator);
   const describe = (one) => `warning of ${one.validator}: ${needsPath(one) ? `${one.path}: ` : ""}${one.reason}`;
   showWarnings((answer.warnings ?? []).map((one) => (one.reason === undefined ? one : describe(one))).filter((text) => text.startsWith("warning of ")));
   return answer;
 }
 
-export const get = async (path, query = {}, signal = undefined) => (await send("GET", path, query, undefined, signal)).json();
+/** Returns the answer to a read. @param {string} path */
+export async function get(path, query = {}, signal = undefined) {
+  try {
+    return await (await send("GET", path, query, undefined, signal)).json().catch((error) => Promise.reject(signal?.aborted ? error : noAnswer("GET")));
+  } catch (error) {
+    readFailed ||= error.temporary;
+    throw error;
+  }
+}
 
 /**
  * Reads a list page by page, until it has 5,000 entries. more says that the server has further entries.
@@ -111,31 +138,31 @@ export async function transact(ops) {
 
 /**
  * Follows the changes of all nodes until signal ends it, and connects again when the connection breaks. It calls
- * on(name, content) for each event, and on("lost") when the connection has broken. EventSource cannot send a login.
+ * on(name, content) for each event. Without HTTP/2 it fetches the new events about once a second. EventSource cannot send a login.
  */
 export async function watch(on, signal) {
   let since;
   while (!signal.aborted) {
     try {
       const response = await send("GET", "watch", { since }, undefined, signal);
-      for await (const event of events(response.body)) {
+      for await (const event of events(response.body, sharesConnections)) {
         since = event.id ?? since;
         if (event.name) on(event.name, JSON.parse(event.data));
       }
     } catch (error) {
       if (signal.aborted) return;
     }
-    on("lost");
-    await new Promise((resolve) => setTimeout(resolve, 1000));
+    await sleep(700);
   }
 }
 
-async function* events(body) {
-  const reader = body.pipeThrough(new TextDecoderStream()).getReader();
+/** Yields the events of a stream. With briefly it closes the stream after a pause in the events, or after half a second. */
+async function* events(body, briefly) {
+  const reader = body.pipeThrough(new TextDecoderStream()).getReader(), end = Date.now() + 500;
   let text = "";
   for (;;) {
-    const { done, value } = await reader.read();
-    if (done) return;
+    const { done, value } = await (briefly && text === "" ? Promise.race([reader.read(), sleep(150).then(() => ({ done: true }))]) : reader.read());
+    if (done) return reader.cancel();
     text += value;
     const parts = text.split("\n\n");
     text = parts.pop();
@@ -143,5 +170,6 @@ async function* events(body) {
       const fields = Object.fromEntries(part.split("\n").map((line) => [line.slice(0, line.indexOf(":")), line.slice(line.indexOf(":") + 2)]));
       yield { id: fields.id, name: fields.event, data: fields.data };
     }
+    if (briefly && parts.length > 0 && Date.now() > end) return reader.cancel();
   }
 }

@@ -2,6 +2,7 @@
 
 import * as api from "./api.js";
 import { ago, badge, count, element, number, say } from "./dom.js";
+import { isOperator } from "./lists.js";
 import { Poll } from "./poll.js";
 import { listTable } from "./table.js";
 
@@ -20,8 +21,9 @@ function row(one) {
 
 export const consumersView = {
   polls: [consumers],
-  draw: () => [element("h1", {}, "NATS consumers"), consumers.show(({ consumers: all, note }) => [
+  draw: (caller) => [element("h1", {}, "NATS consumers"), consumers.show(({ consumers: all, note }) => [
     note && say("warning", note),
-    all.length === 0 ? !note && say("quiet", "There are none that you may see.")
+    !isOperator(caller) && say("quiet", "The list has only the consumers of your accounts and spaces. The permission “sessions” shows all."),
+    all.length === 0 ? !note && say("quiet", "There are none.")
       : listTable("consumers", ["consumer", "stream", "lag", "not delivered", "not acknowledged", "redelivered", "last delivery"], all, row)])],
 };

@@ -82,19 +82,26 @@ function patchChildren(old, made) {
 /** A time, in words such as "5 min ago". */
 export function ago(milliseconds) {
   if (!milliseconds) return "";
-  return time(milliseconds, Date.now() - milliseconds, Math.floor, (span) => `${span} ago`);
+  return time(milliseconds, Date.now() - milliseconds, Math.floor, (span) => `${span} ago`, "ago");
 }
 
 /** A time to come, in words such as "in 5 min". */
 export function ahead(milliseconds) {
-  return time(milliseconds, milliseconds - Date.now(), Math.round, (span) => `in ${span}`);
+  return time(milliseconds, milliseconds - Date.now(), Math.round, (span) => `in ${span}`, "ahead");
 }
 
-function time(milliseconds, distance, round, phrase) {
+/** Brings the words of all times in the page up to date. */
+export function redrawTimes() {
+  for (const one of document.querySelectorAll("time[data-way]")) {
+    patch(one, (one.dataset.way === "ago" ? ago : ahead)(Date.parse(one.dateTime)).textContent);
+  }
+}
+
+function time(milliseconds, distance, round, phrase, way) {
   const seconds = Math.max(0, Math.round(distance / 1000));
   const units = [[86400, "d"], [3600, "h"], [60, "min"], [1, "s"]];
   const [size, unit] = units.find(([size]) => seconds >= size) ?? [1, "s"];
-  return element("time", { title: new Date(milliseconds).toLocaleString(), datetime: new Date(milliseconds).toISOString() },
+  return element("time", { title: new Date(milliseconds).toLocaleString(), datetime: new Date(milliseconds).toISOString(), "data-way": way },
     phrase(`${round(seconds / size)} ${unit}`));
 }
 

@@ -1,7 +1,9 @@
 // The hosts that report below a node with "grove watch --report". Package hostreport has the same rules for the commands.
 
 import * as api from "./api.js";
-import { badge, element, fill, isWithin, join, nodeLink, parentOf, patch, say, table } from "./dom.js";
+import { badge, element, fill, isWithin, join, nodeLink, parentOf, patch, say } from "./dom.js";
+import { throttled } from "./poll.js";
+import { listTable } from "./table.js";
 
 const hostNode = /@[0-9a-f]+$/; // NAME@SESSION
 const mostShown = 1000; // hosts
@@ -60,12 +62,16 @@ function draw(hosts, incomplete) {
     element("code", {}, host.into), host.failed && [host.error, host.output && element("pre", { tabindex: "0" }, host.output)]];
   return [element("h2", {}, "Hosts"), say("", groups.map((group) => `${group.length} ${group[0].state}`).join(", ")),
     incomplete && say("warning", "The list is incomplete: there are more hosts, or hosts that you may not read."),
-    table(["host", "state", "subtree", "files", "reason"], groups.flat().map(row))];
+    listTable("host-list", ["host", "state", "subtree", "files", "reason"], groups.flat(), row)];
 }
 
 export class Hosts {
   constructor() {
-    Object.assign(this, { view: element("div", { class: "hosts" }), path: "", subtrees: [], due: false, reading: false });
+    Object.assign(this, { view: element("div", { class: "hosts" }), path: "", subtrees: [] });
+    this.refresh = throttled(async () => {
+      await this.read(this.path);
+      if (this.subtrees.length > 0) await api.sleep(pause);
+    }, 0);
   }
 
   /** Shows the hosts below a node, if there are any. */
@@ -81,17 +87,6 @@ export class Hosts {
   notice(changes) {
     const concerns = ({ path }) => parentOf(path) === this.path && hostNode.test(path) || this.subtrees.some((root) => isWithin(path, root));
     if (this.path && changes.some(concerns)) this.refresh();
-  }
-
-  async refresh() {
-    this.due = true;
-    if (this.reading) return;
-    for (this.reading = true; this.due;) {
-      this.due = false;
-      await this.read(this.path);
-      if (this.subtrees.length > 0) await new Promise((resolve) => setTimeout(resolve, pause));
-    }
-    this.reading = false;
   }
 
   async read(path) {

@@ -2,99 +2,102 @@
 
 import * as api from "./api.js";
 import { ask } from "./dialog.js";
-import { ago, ahead, badge, button, count, element, nodeLink, number, say, table, userNames } from "./dom.js";
+import { ago, ahead, badge, button, count, element, nodeLink, number, say, userNames } from "./dom.js";
 import { Poll } from "./poll.js";
+import { listTable } from "./table.js";
 
-const mostSessions = 5000;
-
-const sessions = new Poll(async (signal) => {
-  const all = [];
-  for (let after; ;) {
-    const page = await api.get("sessions", { after }, signal);
-    all.push(...page.sessions);
-    if (!page.next || all.length >= mostSessions) return all;
-    after = page.next;
-  }
-}, 5);
-const locks = new Poll((signal) => api.get("locks", {}, signal), 3);
-let leasesAfter; // the lease before the page that is shown
-const leases = new Poll((signal) => api.get("leases", { after: leasesAfter }, signal).then((page) => ({ ...page, time: Date.now() })), 3);
+const sessions = new Poll((signal) => api.getAll("sessions", {}, signal), 5);
+const locks = new Poll((signal) => api.getAll("locks", {}, signal), 3);
+const leases = new Poll((signal) => api.getAll("leases", { limit: 1000 }, signal).then((all) => ({ ...all, time: Date.now() })), 3);
 const watches = new Poll((signal) => api.get("watches", {}, signal), 3);
 
-/** Says who is behind a session. */
-const client = (session) => [session.address, ...userNames(session.who)].filter(Boolean).join(" ");
+/** Reports whether a caller may see and end the sessions of others. */
+export const isOperator = (caller) => caller.super || caller.account?.rights?.includes("sessions");
+
+/** Says who is behind a session, a lease or a contender. */
+const client = (one) => [one.address, ...userNames(one.who)].filter(Boolean).join(" ");
 
 const list = (items) => element("ul", {}, items.filter(Boolean).map((item) => element("li", {}, item)));
 
-/** Makes a button that asks a question, makes a change, and reads the lists again. */
-function ending(label, subject, question, action, text, change) {
-  return button(label, () => ask(question, action, text, async () => {
-    await change();
-    for (const poll of [sessions, leases, locks]) poll.expire();
-  }), { class: "danger small", "data-of": subject });
+/** Names what a list leaves out. @param {(string|false)[]} all */
+function omissions(all) {
+  const missing = [...new Set(all.filter(Boolean))];
+  return element("p", { class: "warning omitted" }, missing.length > 0 && `The list leaves out ${missing.join(", and ")}.`);
 }
 
-const mayEnd = (caller) => caller.super || caller.account?.rights?.includes("sessions");
+/** Returns the paths of the locks that each session and each lease holds, by its ID. @returns {Map<string, string[]>} */
+function heldLocks() {
+  const held = new Map();
+  for (const { path, contenders } of locks.value?.entries ?? []) {
+    for (const { holds, session, lease } of contenders) {
+      const paths = held.get(session ?? lease) ?? [];
+      if (holds && paths.at(-1) !== path) held.set(session ?? lease, [...paths, path]);
+    }
+  }
+  return held;
+}
 
-const endButton = (id) => ending("End", id, `End session ${id}?`, "End the session",
-  "Its ephemeral nodes are deleted, and with them its locks. Its client needs a new session.", () => api.remove("sessions", { id }));
+/** Makes a button that asks whether to end a session or a lease, and names its client and its locks. */
+function endButton(one) {
+  const id = one.lease ?? one.session ?? one.id, of = client(one) && ` of ${client(one)}`;
+  const [label, kind, effect, end] = one.lease ? ["Revoke", "lease", "Its nodes are deleted.", () => api.remove("lease", { lease: id })]
+    : ["End", "session", "Its ephemeral nodes are deleted, and its client needs a new session.", () => api.remove("sessions", { id })];
+  return button(label, () => {
+    const held = heldLocks().get(id) ?? [], named = held.slice(0, 20).join(", ") + (held.length > 20 ? ` and ${held.length - 20} more` : "");
+    const lost = held.length > 0 ? `It loses ${count(held.length, "lock")}: ${named}.` : "It loses any lock that it holds.";
+    ask(`${label} ${kind} ${id}${of}?`, `${label} the ${kind}`, `${lost} ${effect}`, async () => {
+      await end();
+      for (const poll of [sessions, leases, locks]) poll.expire();
+    });
+  }, { class: "danger small", "data-of": id + of });
+}
 
-const revokeButton = (lease) => ending("Revoke", lease, `Revoke lease ${lease}?`, "Revoke the lease",
-  "Its nodes are deleted, and with them its locks.", () => api.remove("lease", { lease }));
+const lockLinks = (paths) => paths && list([...paths.slice(0, 20).map((path) => nodeLink(path)), paths.length > 20 && `${number(paths.length - 20)} more`]);
+const nodeLinks = (paths, total) => total > 0 && list([...paths.map((path) => nodeLink(path)), total > paths.length && `${number(total - paths.length)} not shown`]);
 
 /** The sessions of the cluster, those with ephemeral nodes first. */
 export const sessionsView = {
-  polls: [sessions],
-  draw: (caller) => [element("h1", {}, sessions.value ? count(sessions.value.length, "session") : "Sessions"), sessions.show((all) => [
+  polls: [sessions, locks],
+  draw: (caller, _, held = heldLocks()) => [element("h1", {}, sessions.value ? count(sessions.value.entries.length, "session") : "Sessions"),
     say("quiet", "A session is like a lease for a connected client. This console and Grove's own frontends, such as NATS, also have sessions."),
-    all.length >= mostSessions && say("warning", `The list ends after ${count(mostSessions, "session")}.`),
-    table(["session", "client", "connected to", "opened", "timeout", "ephemeral nodes", "watches", ""],
-      all.toSorted((a, b) => b.ephemeral_count - a.ephemeral_count).map((session) => {
-        const more = session.ephemeral_count - session.ephemerals.length;
-        return [element("code", {}, session.id), client(session) || "–", session.member ?? "–", ago(session.opened || session.connected) || "–",
-          `${session.timeout / 1000} s`, session.ephemeral_count > 0 && list([...session.ephemerals.map((path) => nodeLink(path)), more > 0 && `${number(more)} not shown`]),
-          session.watches ? number(session.watches) : "", mayEnd(caller) && endButton(session.id)];
-      }))])],
+    sessions.show(({ entries, more, pages: [{ hidden }] }) => [
+      omissions([more && `the sessions after the first ${number(entries.length)}`, hidden > 0 && `${count(hidden, "session")} of other teams`]),
+      listTable("sessions", ["session", "client", "connected to", "opened", "timeout", "holds locks", "ephemeral nodes", "watches", ""],
+        entries.toSorted((a, b) => b.ephemeral_count - a.ephemeral_count), (one) => [
+          element("code", {}, one.id), client(one) || "–", one.member ?? "–", ago(one.opened || one.connected) || "–", `${one.timeout / 1000} s`,
+          lockLinks(held.get(one.id)), nodeLinks(one.ephemerals, one.ephemeral_count), one.watches ? number(one.watches) : "", isOperator(caller) && endButton(one)])])],
 };
 
-function showLeasesAfter(lease) {
-  leasesAfter = lease;
-  leases.expire();
-}
-
-/** The leases of all frontends that the caller may use, a page at a time. */
+/** The leases of all frontends that the caller may use. */
 export const leasesView = {
-  polls: [leases],
-  draw: () => [element("h1", {}, "Leases"), leases.show(({ leases: all, hidden, next, time }) => [
-    say("quiet", all.length === 0 && hidden === 0 ? "There are none." : "A lease expires unless its client renews it. Its nodes are then deleted.",
-      hidden > 0 && ` You may not use ${count(hidden, "lease")}, which this page leaves out.`),
-    all.length > 0 && table(["lease", "in hexadecimal", "TTL", "expires", "nodes", ""], all.map((one) => [
-      element("code", {}, one.lease), element("code", {}, BigInt(one.lease).toString(16).padStart(16, "0")), `${number(one.ttl / 1000)} s`, ahead(time + one.left),
-      list([...one.nodes.map((path) => nodeLink(path)), one.node_count > one.nodes.length && `${number(one.node_count - one.nodes.length)} not shown`]),
-      revokeButton(one.lease)]), { class: "leases" }),
-    element("div", { class: "buttons" }, leasesAfter && button("First page", () => showLeasesAfter(undefined)),
-      next && button("Next page", () => showLeasesAfter(next), { "data-of": next }))])],
+  polls: [leases, locks],
+  draw: (_, __, held = heldLocks()) => [element("h1", {}, "Leases"), leases.show(({ entries, more, pages, time }) => {
+    const hidden = pages.reduce((sum, page) => sum + page.hidden, 0);
+    return [say("quiet", entries.length + hidden === 0 ? "There are none." : "A lease expires unless its client renews it. Its nodes are then deleted."),
+      omissions([more && `the leases after the first ${number(entries.length)}`, hidden > 0 && `${count(hidden, "lease")} that you may not use`]),
+      entries.length > 0 && listTable("leases", ["lease", "in hexadecimal", "user", "TTL", "expires", "holds locks", "nodes", ""], entries, (one) => [
+        element("code", {}, one.lease), element("code", {}, BigInt(one.lease).toString(16).padStart(16, "0")), client(one) || "–", `${number(one.ttl / 1000)} s`,
+        ahead(time + one.left), lockLinks(held.get(one.lease)), nodeLinks(one.nodes, one.node_count), endButton(one)])];
+  })],
 };
 
 /** Who holds which lock, and who waits. */
 export const locksView = {
-  polls: [locks, sessions],
+  polls: [locks],
   draw(caller) {
-    const clients = new Map((sessions.value ?? []).map((session) => [session.id, client(session)]));
-    const who = (one) => (one.lease ? `lease ${one.lease}` : one.session ? `${clients.get(one.session) ?? ""} session ${one.session}`.trim() : one.node.split("/").at(-1));
-    const contender = (one) => [one.shared && [badge("quiet", "read"), " "], nodeLink(one.node, who(one)),
-      one.since && element("span", { class: "quiet" }, " queued ", ago(one.since)), " ",
-      one.holds && (one.lease ? revokeButton(one.lease) : one.session && mayEnd(caller) && endButton(one.session))];
+    const who = (one) => `${client(one)} ${one.lease ? `lease ${one.lease}` : one.session ? `session ${one.session}` : one.node?.split("/").at(-1) ?? "–"}`.trim();
+    const contender = (one) => [one.shared && [badge("quiet", "read"), " "], one.node ? nodeLink(one.node, who(one)) : element("code", {}, who(one)),
+      one.since && element("span", { class: "quiet" }, " queued ", ago(one.since)), " ", one.holds && (one.usable || one.session && isOperator(caller)) && endButton(one)];
     const side = (lock, holds, total) => {
       const shown = lock.contenders.filter((one) => one.holds === holds);
       return total > 0 && list([...shown.map(contender), total > shown.length && `${number(total - shown.length)} not shown`]);
     };
-    return [element("h1", {}, locks.value ? count(locks.value.locks.length, "lock") : "Locks"),
+    return [element("h1", {}, locks.value ? count(locks.value.entries.length, "lock") : "Locks"),
       say("quiet", "Locks and leader elections, with their holders and the clients that wait. A semaphore or a group also appears here, with only its first client as the holder."),
-      locks.show((all) => [
-        !all.complete && say("warning", "Locks may be missing: there are very many, or you may not see some nodes or leases."),
-        all.locks.length > 0 && table(["lock", "held by", "waiting"],
-          all.locks.map((lock) => [nodeLink(lock.path), side(lock, true, lock.holding), side(lock, false, lock.waiting)]))])];
+      locks.show(({ entries, more, pages }) => [
+        omissions([more && `the locks after the first ${number(entries.length)}`, ...pages.flatMap((page) => page.missing ?? [])]),
+        entries.length > 0 && listTable("locks", ["lock", "held by", "waiting"], entries,
+          (lock) => [nodeLink(lock.path), side(lock, true, lock.holding), side(lock, false, lock.waiting)])])];
   },
 };
 
@@ -102,12 +105,15 @@ const watchTypes = { data: "the node", children: "its children", persistent: "th
 
 /** The watches of the clients of this server. */
 export const watchesView = {
-  polls: [watches],
-  draw: () => [element("h1", {}, !watches.value ? "Watches" : watches.value.total === 1 ? "1 watch" : `${number(watches.value.total)} watches`),
-    say("quiet", "The watches of the clients that are connected to this member."),
-    watches.show(({ total, watches: all }) => [
-      all.length < total && say("quiet", `${number(total - all.length)} not shown: the list has a limit, and leaves out nodes that you may not read.`),
-      all.length > 0 && table(["node", "scope", "sessions"], [...Map.groupBy(all, (watch) => `${watch.path}\n${watch.type}`).values()].map((same) => [
-        nodeLink(same[0].path), watchTypes[same[0].type],
-        element("code", {}, same.slice(0, 20).map((watch) => watch.session).join(" ") + (same.length > 20 ? ` and ${same.length - 20} more` : ""))]))])],
+  polls: [watches, sessions],
+  draw(caller) {
+    const clients = new Map(sessions.value?.entries.map((one) => [one.id, client(one)]));
+    const watcher = ({ session }) => [clients.get(session), " ", element("code", {}, session)];
+    return [element("h1", {}, !watches.value ? "Watches" : watches.value.total === 1 ? "1 watch" : `${number(watches.value.total)} watches`),
+      say("quiet", "The watches of the clients that are connected to this member.", !caller.super && " Those in spaces that you may not read are left out."),
+      watches.show(({ total, watches: all }) => [
+        omissions([all.length < total && `${number(total - all.length)} of them, which are beyond its limit or on nodes that you may not read`]),
+        all.length > 0 && listTable("watches", ["node", "scope", "clients"], [...Map.groupBy(all, (watch) => `${watch.path}\n${watch.type}`).values()], (same) => [
+          nodeLink(same[0].path), watchTypes[same[0].type], list([...same.slice(0, 20).map(watcher), same.length > 20 && `${same.length - 20} more`])])])];
+  },
 };

@@ -6,7 +6,7 @@ import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { button, count, element, field, fill, isWithin, say } from "./dom.js";
 import { keepToken, keptToken } from "./kept.js";
-import { fail, inform } from "./notice.js";
+import { fail, inform, warn } from "./notice.js";
 import { Poll } from "./poll.js";
 import { beginLogin, finishLogin, offeredProviders } from "./provider.js";
 
@@ -20,9 +20,15 @@ function gainOf(caller, user) {
   if (caller.opens) return { confirmed: true, text: `The password matches the ACL of ${caller.opens.slice(0, 5).join(", ")}.` };
   return {
     confirmed: false,
-    text: `The password may be wrong. It is not that of a superuser or a SASL user, and it opens none of the ${count(caller.tried, "node")} ` +
+    text: `The password may be wrong. It is not that of a superuser or a SASL user, and it opens none of the ${count(caller.tried ?? 0, "node")} ` +
       "that the server has tried. Any password is accepted as a digest identity, but only the right one opens nodes.",
   };
+}
+
+/** A member without a leader confirms a right password, but calls no password wrong. @param {api.Failure} error */
+function explainOutage(error) {
+  if (error.name === "ConnectionLoss") error.message = `The password is wrong, or this member cannot check it now: ${error.message}`;
+  throw error;
 }
 
 /** Returns the grants in the roles of a caller, and in the limit of its token. The tree leads to their paths. */
@@ -66,10 +72,11 @@ export class Account {
     try {
       if (arrival) return await this.useToken(await arrival, true);
       if (!login && await this.resume()) return;
-      const caller = await api.get("whoami");
+      const caller = await api.get("whoami", { sync: false });
       if (login === this.login) this.caller = caller;
       this.draw();
     } catch (error) {
+      if (error.temporary && !arrival) return void setTimeout(() => this.login || this.identify(news), 2000); // the header shows the error
       if (error.status !== 401 && !arrival || !await this.logIn(news ?? error.message)) fail(error);
     }
   }
@@ -93,6 +100,11 @@ export class Account {
       if (!await this.logIn(`You are logged out: ${error.message}`)) return false;
     }
     return true;
+  }
+
+  /** Tells users apart; "" without a login. Only its password identifies a user without an account. */
+  get userKey() {
+    return this.login && (this.caller.account?.accounts.join() || this.login);
   }
 
   /** Reads the roles of an account again. */
@@ -151,7 +163,7 @@ export class Account {
       const [user, password, token] = ["user", "password", "token"].map((name) => dialog.field(name).value), login = api.basic(user, password);
       if (token) return this.useToken(token.trim(), false, () => dialog.element.open);
       const repeated = tried?.login === login && dialog.result.hasChildNodes();
-      if (!repeated) tried = { login, caller: await api.tryLogin(login, this.path()) };
+      if (!repeated) tried = { login, caller: await api.tryLogin(login, this.path()).catch(explainOutage) };
       const { caller } = tried, gain = gainOf(caller, user);
       if (caller.wrong_password) throw new Error("The password is wrong."); // each further request would be a failed login
       if (!dialog.element.open) return false;
@@ -206,6 +218,7 @@ export class Account {
     this.dropToken().catch(() => {}); // otherwise it expires
     Object.assign(this, { login, caller, user: "", gain: null, ownToken: "", grants: [], granted: [], spaces: [] }, more);
     fail(null); // it was about the last login
+    if (login) warn("");
     this.send(login);
     this.standing.reset();
     this.draw();
@@ -241,7 +254,7 @@ export class Account {
     const flaw = await dropped || pasted && "the token that you have given works until it expires or is revoked.";
     if (this.login) return; // the next user was faster
     const outcome = flaw ? `You are logged out, but ${flaw}` : "You are logged out.";
-    if (flaw && !pasted) fail(new Error(outcome));
+    if (flaw && !pasted) warn(outcome);
     else inform(outcome);
     await this.identify(outcome);
   }

@@ -1,15 +1,16 @@
 // The page: it shows the view that the address names, and keeps it up to date.
 
 import { accessViews } from "./access.js";
+import * as api from "./api.js";
 import { Browser } from "./browser.js";
 import { Can } from "./can.js";
 import { consumersView } from "./consumers.js";
-import { element, fill, link, patch, say } from "./dom.js";
+import { element, fill, link, patch, redrawTimes, say } from "./dom.js";
 import { Keys } from "./keys.js";
 import { leasesView, locksView, sessionsView, watchesView } from "./lists.js";
 import { Account } from "./login.js";
 import { membersView } from "./members.js";
-import { fail, showWarnings } from "./notice.js";
+import { dropMessagesOfOtherPlaces, dropTemporaryError, fail, showWarnings } from "./notice.js";
 import { counters, overview } from "./overview.js";
 import { rolesView } from "./roles.js";
 import { Search } from "./search.js";
@@ -32,7 +33,10 @@ const aliases = new Map([["", "overview"], ["figures", "overview"], ["tree", "no
 
 const main = document.getElementById("main");
 const account = new Account(() => browser.node.path || "/", loginChanged, rightsChanged, () => browser.node.leave());
-const browser = new Browser(account), search = new Search(), keys = new Keys(), can = new Can(account);
+let browser = new Browser(account), search = new Search(), keys = new Keys(), can = new Can(account);
+
+let user = ""; // to whom these views and the dialogs belong; see Account.userKey
+const drafts = new Map(); // by user: what it had typed when its login ended. It is not in the page
 
 let shownHash = null, list = null; // list is the view that is shown, if it is one with polls
 
@@ -59,6 +63,7 @@ function route() {
   const name = place(), isPath = name.startsWith("/"), view = isPath ? "nodes" : aliases.get(name) ?? name;
   const own = new Map([["nodes", browser.view], ["search", search.view], ["keys", keys.view], ["can", can.view]]).get(view);
   shownHash = location.hash;
+  dropMessagesOfOtherPlaces();
   const current = accessViews.has(view) ? "access" : view;
   for (const tab of tabs) tab.setAttribute("aria-current", tab.dataset.view === current ? "page" : "false");
   document.title = isPath && name !== "/" ? `${name} – Grove` : "Grove";
@@ -81,7 +86,8 @@ function draw() {
   if (list) patch(main.firstChild, list.draw(account.caller, account));
   can.draw();
   drawTabs(account.caller);
-  document.querySelector("[data-view=nodes]").setAttribute("href", link(account.granted[0] ?? "/"));
+  const home = account.granted[0] ?? (matchMedia("(max-width: 45rem)").matches ? "tree" : "/"); // a phone shows a node or the tree
+  document.querySelector("[data-view=nodes]").setAttribute("href", link(home));
 }
 
 /** Reads the values that are due. A hidden page reads only those of the charts. */
@@ -91,11 +97,40 @@ function tick() {
   for (const poll of polls) poll.tick().then((news) => news && draw());
 }
 
+/** Repeats the reads that have failed, when the server serves again. Polls do that by themselves. */
+function recover() {
+  if (document.hidden || status.error || !status.value?.serving || !api.takeFailedRead()) return;
+  dropTemporaryError();
+  if (browser.view.isConnected) browser.recover();
+  if (keys.view.isConnected && keys.view.querySelector(".error")) keys.load();
+}
+
+/** Takes all that the last user has seen or typed out of the page, and gives the new user's drafts back. */
+function changeUser() {
+  const back = account.userKey && drafts.get(account.userKey);
+  if (user !== "" || back) {
+    const dialogs = [...document.querySelectorAll("dialog:not(.login)")], forms = dialogs.filter((one) => one.querySelector("textarea"));
+    for (const one of dialogs) forms.includes(one) ? one.remove() : one.dispatchEvent(new Event("close"));
+    if (browser.node.editor || forms.length > 0) drafts.set(user, { browser: browser.node.editor && browser, forms });
+    browser.watching.abort();
+    [browser, search, keys, can] = [back?.browser || new Browser(account), new Search(), new Keys(), new Can(account)];
+    for (const poll of [status, counters]) poll.reset();
+    forgetLists();
+  }
+  user = account.userKey;
+  drafts.delete(user);
+  if (back?.browser) history.replaceState(null, "", shownHash = link(browser.node.path));
+  for (const one of back?.forms ?? []) {
+    one.removeAttribute("open");
+    document.body.appendChild(one).showModal();
+  }
+}
+
 function loginChanged() {
+  if (account.userKey !== user) changeUser();
   for (const poll of [status, counters, frontendNames]) poll.retry();
   for (const view of lists.values()) for (const poll of [...view.polls, ...(view.pollsOfTeams ?? [])]) poll.reset();
   showWarnings([]);
-  forgetLists();
   keys.reset();
   search.reset();
   can.reset();
@@ -113,6 +148,7 @@ function rightsChanged() {
 addEventListener("hashchange", route);
 for (const tab of tabs) tab.addEventListener("click", () => fail(null));
 addEventListener("visibilitychange", () => {
+  browser.follow();
   draw();
   tick();
 });
@@ -126,6 +162,8 @@ addEventListener("keydown", (event) => {
   event.preventDefault();
 });
 setInterval(tick, 250);
+setInterval(redrawTimes, 1000);
+setInterval(recover, 2000);
 route();
 browser.follow();
 account.identify().then(() => {

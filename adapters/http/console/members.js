@@ -18,11 +18,11 @@ function state(member) {
   return lags(member) ? badge("warning", "behind") : badge("good", member.behind > 0 ? "following" : "up to date");
 }
 
-/** Returns why the last list does not tell how the members are now, or "". Without a leader the server sends no new list. */
+/** Returns why the last list does not tell how the members are now, or "". */
 function doubt(all) {
-  if (!status.stale && status.value?.leader === "") return "This server knows no leader, so the state of the members is unknown. The others may still serve.";
   if (members.stale || status.stale) return "The list is stale, so the state of the members is unknown.";
-  return all.some((member) => member.leader) ? "" : "This server reaches no leader.";
+  const leads = all.some((member) => member.leader) && status.value?.leader !== "";
+  return leads ? "" : "This member knows no leader. The members that it cannot reach may still serve.";
 }
 
 /** Makes the table of the members, with their addresses if wanted. */
@@ -30,7 +30,7 @@ export function memberTable(all, addresses) {
   const why = doubt(all);
   const condition = (member) => {
     if (member.problem) return [member.observer ? "observer" : "voter", state(member), "–"];
-    if (why) return [member.observer ? "observer" : "voter", badge("quiet", "unknown"), "–"];
+    if (why) return [member.observer ? "observer" : "voter", badge("quiet", members.stale || status.stale ? "unknown" : "running"), "–"];
     return [member.observer ? "observer" : member.leader ? "leader" : "follower", state(member),
       `${member.behind.toLocaleString("en")} ${member.behind === 1 ? "entry" : "entries"}`];
   };

@@ -26,9 +26,10 @@ const isWell = (frontend) => frontend.state === "running" && !frontend.warning &
 function verdict() {
   const server = fresh(status), all = fresh(members), findings = fresh(doctor) ?? [];
   if (!server) return ["error", status.error || status.stale ? "Unknown" : "…", status.error?.message ?? ""];
-  if (!server.serving) return ["error", "Not serving", `${server.why}. This is only one member's view: "grove status" asks all members.`];
   const down = (all ?? []).filter((member) => member.problem), problem = findings.find((finding) => finding.state === "problem");
-  if (down.length > 0) return ["error", "Degraded", `${down.map((member) => member.id).join(", ")} ${down.length === 1 ? "is" : "are"} unavailable`];
+  const dead = down.length > 0 && `${down.map((member) => member.id).join(", ")} ${down.length === 1 ? "is" : "are"} unavailable`;
+  if (!server.serving) return ["error", "Not serving", `${dead ? `${dead}, and ` : ""}${server.why.replace("server is not serving: ", "")}. This is only one member's view: "grove status" asks all members.`];
+  if (dead) return ["error", "Degraded", dead];
   if (problem) return ["error", "Problem", problem.text];
   const warnings = [...server.warnings, ...(all ?? []).filter(lags).map((member) => `${member.id} is behind`),
     ...(fresh(frontends) ?? []).filter((one) => !isWell(one)).map((one) => `the frontend ${one.name} needs attention`),
@@ -42,13 +43,13 @@ function verdict() {
 function availability(all) {
   const isUp = (member) => !member.problem, voters = all.filter((member) => !member.observer);
   const spare = voters.filter(isUp).length - Math.floor(voters.length / 2) - 1;
-  const tolerance = voters.length === 1 ? "" : spare > 0 ? `, tolerates ${count(spare, "failure")}` : ", tolerates no failure";
+  const tolerance = voters.length === 1 ? "" : spare > 0 ? `, tolerates ${count(spare, "failure")}` : spare < 0 ? ", no quorum" : ", tolerates no failure";
   return [`members up${tolerance}`, `${all.filter(isUp).length} of ${all.length}`];
 }
 
 function tiles(server) {
   const tile = (label, value) => element("div", { class: "tile" }, element("strong", {}, value), label);
-  const all = server.serving && fresh(members);
+  const all = fresh(members);
   return element("div", { class: "tiles" }, all ? tile(...availability(all)) : tile("members up", "–"), tile("nodes in the tree", number(server.nodes)),
     tile("data size", bytes(server.data_size)), tile("sessions", number(server.sessions)), tile("ephemeral nodes", number(server.ephemerals)),
     tile("watches on this member", number(server.watches)));

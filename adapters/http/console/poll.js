@@ -1,8 +1,28 @@
 // A value that the page reads again and again, and that knows when it is stale.
 
+import { sleep } from "./api.js";
 import { ago, element, say } from "./dom.js";
 
 const patience = 8000; // milliseconds for an answer
+
+/**
+ * Returns a function that runs read, one run at a time and with a pause after each. Calls during a run or a pause cause one
+ * more run, so the last change always shows.
+ * @param {() => Promise<unknown>} read
+ * @param {number} pause in milliseconds
+ */
+export function throttled(read, pause) {
+  let due = false, running = false;
+  return async () => {
+    due = true;
+    if (running) return;
+    for (running = true; due; await sleep(pause)) {
+      due = false;
+      await read().catch(reportError);
+    }
+    running = false;
+  };
+}
 
 export class Poll {
   /** read(signal) returns the value, and is called every so many seconds. */

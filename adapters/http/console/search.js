@@ -1,7 +1,8 @@
 // The search for nodes by path and data. The server searches a few thousand nodes for each request.
 
 import * as api from "./api.js";
-import { button, count, element, field, fill, nodeLink, say, table } from "./dom.js";
+import { button, count, element, field, fill, nodeLink, patch, say } from "./dom.js";
+import { forgetList, listTable } from "./table.js";
 
 // A search pauses after so many nodes or matches.
 const mostVisited = 50_000;
@@ -35,6 +36,7 @@ export class Search {
 
   begin() {
     this.reset();
+    forgetList("matches");
     this.search = { query: Object.fromEntries(new FormData(this.form)), after: undefined, visited: 0, hidden: 0, matches: [] };
     this.run(this.search);
   }
@@ -65,7 +67,7 @@ export class Search {
   }
 
   draw({ query, matches }) {
-    fill(this.results, table(query.data ? ["node", "data"] : ["node"], matches.map((match) => [nodeLink(match.path, marked(match.path, query.name)),
-      ...(query.data ? [element("code", {}, marked(match.excerpt ?? "", query.data))] : [])])));
+    patch(this.results, listTable("matches", query.data ? ["node", "data"] : ["node"], matches, (match) => [nodeLink(match.path, marked(match.path, query.name)),
+      ...(query.data ? [element("code", {}, marked(match.excerpt ?? "", query.data))] : [])]));
   }
 }

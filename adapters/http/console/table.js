@@ -11,6 +11,9 @@ const lists = new Map();
 /** Forgets the filter, the order and the page of every list. */
 export const forgetLists = () => lists.clear();
 
+/** Forgets those of one list. @param {string} name */
+export const forgetList = (name) => lists.delete(name);
+
 /** Returns a number for a cell that begins with a time, a size or a number, and otherwise its text. @param {Element} cell */
 function sortKey(cell) {
   const text = cell.textContent.trim(), time = cell.querySelector("time");

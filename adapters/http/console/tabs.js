@@ -1,4 +1,4 @@
-// The links to the views. The header leaves out a view whose port is off, or that the caller cannot use. Its address still works.
+// The links to the views. The side bar leaves out a view whose port is off, or that the caller cannot use. Its address still works.
 
 import * as api from "./api.js";
 import { Poll } from "./poll.js";
@@ -10,6 +10,11 @@ export const frontendNames = new Poll(async (signal) => (await api.get("frontend
 
 /** Reports whether a frontend is on, or may be on because the server does not tell the caller. */
 const mayBeOn = (name) => frontendNames.value?.includes(name) ?? frontendNames.error?.status === 403;
+
+const menu = document.getElementById("menu");
+const showMenu = (open) => { menu.ariaExpanded = String(open); };
+menu.addEventListener("click", () => showMenu(menu.ariaExpanded !== "true"));
+for (const tab of tabs) tab.addEventListener("click", () => showMenu(false));
 
 /** Shows the links for a caller, and always the link to the open view. */
 export function drawTabs(caller) {

@@ -2,6 +2,7 @@
 
 import * as api from "./api.js";
 import { element, join, parentOf, patch } from "./dom.js";
+import { throttled } from "./poll.js";
 
 const height = 28; // of a row, in pixels, as in style.css
 const pageSize = 10000; // names in one answer
@@ -52,6 +53,7 @@ export class Tree {
       class: "tree", role: "tree", tabindex: "0", "aria-label": "Nodes", id: "tree", keydown: (event) => this.key(event),
       scroll: () => this.draw(), click: (event) => this.click(event),
     }, this.space);
+    this.describeShown = throttled(() => api.sleep(60).then(() => this.describe(this.rows.slice(...this.range()))), 0);
     new ResizeObserver(() => this.draw()).observe(this.view);
     setInterval(() => this.view.offsetParent && !document.hidden && this.checkPrivate(), recheck);
   }
@@ -163,8 +165,8 @@ export class Tree {
   apply(changes) {
     for (const { kind, path } of changes) {
       const parent = this.folder(parentOf(path));
-      if (!parent) continue;
       const name = path.slice(path.lastIndexOf("/") + 1);
+      if (!parent || kind === "changed" && parent.stats.get(name)?.version !== undefined) continue; // a row shows nothing of the data
       parent.stats.delete(name);
       const above = this.folder(parentOf(parent.path));
       above?.stats.delete(parent.path.slice(parent.path.lastIndexOf("/") + 1) || "/");
@@ -230,8 +232,7 @@ export class Tree {
     patch(this.space, this.rows.slice(from, to).map((row, i) => row.element(from + i, this))); // a click needs its row to stay
     const chosen = this.space.querySelector("[aria-selected=true]");
     if (chosen) this.view.setAttribute("aria-activedescendant", chosen.id);
-    clearTimeout(this.asking);
-    this.asking = setTimeout(() => this.describe(this.rows.slice(from, to)), 60);
+    this.describeShown();
   }
 
   /** Asks for the sizes of rows that have none yet, or again of all, with one request for each folder. */

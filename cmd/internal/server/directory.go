@@ -27,9 +27,6 @@ func (d directory) list() zookeeper.Directory {
 	}
 	if d.cfg.NATS.Enabled && d.cfg.NATS.URL == "" {
 		urls[natsName] = d.pluginURL(natsName)
-		if d.cfg.NATS.TLSCert != "" {
-			urls[natsName] = strings.Replace(urls[natsName], "nats://", "tls://", 1)
-		}
 	} else if d.cfg.NATS.Enabled {
 		urls["external_nats"] = d.cfg.NATS.PublicURLs()
 	}

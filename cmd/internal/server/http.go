@@ -10,9 +10,11 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server/httptasks"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // addHTTP adds a frontend with the console and the HTTP API for each open HTTP port. Its clients must log in whenever
@@ -25,6 +27,8 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 		Doctor:  f.examiner,
 		Uses:    f.ledger.For,
 		KeyRoot: sdk.KeyRoot(cfg.Etcd.Root),
+
+		Inspector: inspector{opts.node, opts.credentials.WithLogin},
 
 		Require: cfg.ZooKeeper.Require,
 		Subject: zookeeper.Subject,
@@ -55,8 +59,8 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 		Frontends: func(super bool) any { return visibleFrontends(opts.pluginStates(), super) },
 	}
 	if opts.consumers != nil {
-		conf.Consumers = func(ctx context.Context, admin bool, accounts []string, streams []int64) (any, error) {
-			return opts.consumers.List(ctx, admin, accounts, streams)
+		conf.Consumers = func(ctx context.Context, all bool, accounts []string, streams []int64) (any, error) {
+			return opts.consumers.List(ctx, all, accounts, streams)
 		}
 	}
 	if opts.ports.httpTLS != nil {
@@ -73,6 +77,21 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 		}
 		f.all = append(f.all, http.New(conf))
 	}
+}
+
+// inspector implements http.Inspector.
+type inspector struct {
+	*core.Node
+	withLogin func(who []sdk.Identity, user, password string) []sdk.Identity
+}
+
+func (in inspector) Identify(ctx context.Context, who []sdk.Identity, user, password string) ([]sdk.Identity, *access.Caller, error) {
+	who = in.withLogin(who, user, password)
+	reply, err := in.Access(ctx, sdk.Operator{Identities: who}, access.Request{Do: access.Self})
+	if err != nil || len(reply.Caller.Accounts) == 0 {
+		return in.Identities(who), nil, err
+	}
+	return in.Identities(who), reply.Caller, nil
 }
 
 // visibleRules returns a copy of rules. Only a trusted caller gets the last denial and the last fault, which can quote paths

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -276,6 +277,64 @@ func TestRoutesHideASpace(t *testing.T) {
 		for path, methods := range description.Paths {
 			if len(methods) > 0 {
 				t.Errorf("the table lacks a method of %s", path)
+			}
+		}
+	})
+}
+
+// TestWhoFindsTheHolderOfALock: in the shop, ann holds locks over HTTP, a service holds a lock of etcd, and ben waits for it.
+func TestWhoFindsTheHolderOfALock(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s := openShop(t)
+		s.super.do(`POST /roles {"name":"ops","rights":["sessions"]}`, `POST /users {"name":"olga","roles":["ops"]}`,
+			`POST /roles {"name":"shop.reader","grants":[{"path":"/shop","perms":"r"}]}`, `POST /users {"name":"rita","roles":["shop.reader"]}`,
+			`POST /users {"name":"ben","roles":["shop.owner"]}`, `POST /users {"name":"eve"}`)
+		as := func(user string) apiCaller { return s.super.withToken(`{"user":"` + user + `"}`) }
+		app, ben := as("secret-app"), as("ben")
+		waiting, holding := ben.get("lease", `POST /lease {"ttl":3600000}`), app.get("lease", `POST /lease {"ttl":3600000}`)
+		enqueue := func(by apiCaller, lease string) {
+			id, _ := strconv.ParseInt(lease, 10, 64)
+			by.do(fmt.Sprintf(`POST /multi {"ops":[{"op":"put","path":"/shop/report/%x","lease":"%d","data":"private"}]}`, id, id))
+		}
+		enqueue(app, holding)
+		enqueue(ben, waiting)
+
+		const all = "/shop/leader [ann]; /shop/report [secret-app] [ben]; /shop/secret-lock [ann]; "
+		for user, want := range map[string]string{
+			"olga": all, "ann": all, "rita": "/shop/leader []; /shop/report [] []; /shop/secret-lock []; ",
+			"eve": "locks in spaces that you may not read",
+		} {
+			var list struct {
+				Complete bool
+				Missing  []string
+				Locks    []struct {
+					Path       string
+					Contenders []struct{ Who []string }
+				}
+			}
+			_, text := as(user).send("GET /locks")
+			if err := json.Unmarshal([]byte(text), &list); err != nil {
+				t.Fatal(text)
+			}
+			got := strings.Join(list.Missing, ", ")
+			for _, lock := range list.Locks {
+				got += lock.Path
+				for _, contender := range lock.Contenders {
+					got += fmt.Sprint(" ", contender.Who)
+				}
+				got += "; "
+			}
+			leaks := strings.Contains(text, "private") || user == "olga" && strings.Contains(text, `"node"`)
+			if got != want || list.Complete == (user == "eve") || leaks {
+				t.Errorf("%s sees %q, want %q: %s", user, got, want, text)
+			}
+		}
+		if _, text := as("olga").send("GET /locks?after=/shop/report"); strings.Count(text, `"path"`) != 1 {
+			t.Errorf("the page after the second lock: %s", text)
+		}
+		for user, want := range map[string]string{"ann": "sasl:secret-app", "olga": `"ephemeral_count":1,"ephemerals":[]`, "eve": `"hidden":`} {
+			if _, text := as(user).send("GET /sessions"); !strings.Contains(text, want) {
+				t.Errorf("the sessions for %s lack %s: %s", user, want, text)
 			}
 		}
 	})
