@@ -130,6 +130,8 @@ const (
 
 	AccessGuards Feature = 8 // Apply checks the guard of a change of accounts; below this level only the receiving member does
 
+	ModuleParents Feature = 8 // every member shows the parents of etcd's keys to a new module that asks for them
+
 	SharedACLs Feature = 8 // a block of the change log on disk has each ACL once
 
 	RuleReads Feature = 8 // a rule reads other nodes in its format and its parameters after the write, and loops over optional values
