@@ -14,7 +14,7 @@ from contextlib import ExitStack, contextmanager
 from grove_api import Api, server
 from page import Page
 
-WIDTH, HEIGHT = 1100, 720
+WIDTH, HEIGHT = 1200, 720
 MAX_BYTES = 120_000  # every new picture stays in the repository's history
 NODE = "/config/checkout"
 INSTANCES = {"/services/checkout/host-1": "10.0.0.11:8080", "/services/checkout/host-2": "10.0.0.12:8080"}

@@ -282,7 +282,7 @@ func TestRoutesHideASpace(t *testing.T) {
 	})
 }
 
-// TestWhoFindsTheHolderOfALock: in the shop, ann holds locks over HTTP, a service holds a lock of etcd, and ben waits for it.
+// TestWhoFindsTheHolderOfALock: ann holds locks over HTTP, a service holds a lock of etcd, and ben waits for it.
 func TestWhoFindsTheHolderOfALock(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		s := openShop(t)
