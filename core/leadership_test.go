@@ -368,7 +368,7 @@ var otherMethods = map[string]string{
 		"Revocations Revoke",
 	"status, doctor and metrics must describe a member that cannot serve": "ACL AccountCounts Activity ContinuousBackups Counts Denials " +
 		"DenialsFor FeatureLevels GateStats HashedUsers Identities Integrity IsAdministrator Level Measure MemberStates MemoryUse " +
-		"OperatorRequests Rules RulesFor SpaceStats Status Trouble Vitals VitalsOf",
+		"OperatorRequests RuleTotals Rules RulesFor SpaceStats Status Trouble Vitals VitalsOf",
 }
 
 func TestEveryMethodSaysWhatItNeeds(t *testing.T) {
