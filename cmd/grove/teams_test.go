@@ -209,7 +209,7 @@ func TestOwnerNeedsOnlyAPasswordForRulesAndHistory(t *testing.T) {
 			{"history list", "/shop", 0},
 			{"history /shop/price", "sasl:ann", 0},
 			{"diff /shop/price 0 1", `\+1234568`, 0},
-			{"diff /shop/price 0 1 --json", `^{"diff":".*\+1234568.*"equal":false,"from":{.*"version":0,.*"to":{.*"version":1,`, 0},
+			{"diff /shop/price 0 1 --json", `^{"diff":".*\+1234568.*"equal":false,"from":{.*"version":0,.*"to":{"number":1,.*"version":1,`, 0},
 			{"ls /shop --stat --json", `"children":\[.*\],"stat":{`, 0},
 			{"rollback /shop/price --to 0", "restored", 0},
 			{"history off /shop", "", 0},

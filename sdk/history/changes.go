@@ -26,7 +26,7 @@ var ErrNoHistory = errors.New("there is no history of this node; 'grove history 
 
 // Change is one change of a node.
 type Change struct {
-	Number  int // counts the changes of the path; -1 for the current data, which [Version] reads from the node itself
+	Number  int // counts the changes of the path; -1 for current data that [Version] does not find in the history
 	Zxid    int64
 	Time    int64 // in milliseconds since 1970
 	Kind    sdk.ChangeKind

@@ -100,6 +100,9 @@ func findVersion(ctx context.Context, c Client, path string, version int32, numb
 		} else if change.Number == number || number < 0 && version != sdk.AnyVersion {
 			found, twice.Numbers = cmp.Or(found, &change), append(twice.Numbers, change.Number)
 			differ = differ || !bytes.Equal(found.Data, change.Data)
+			if found == current && change.Zxid == current.Zxid {
+				found = &change // the history also knows its number and its writer
+			}
 		}
 	}
 	slices.Reverse(missing.Kept)

@@ -110,6 +110,34 @@ type clusterTop struct {
 	zookeeper.Top
 	Members []string `json:"members,omitempty"` // those that have counted; nil if the command has asked only one server
 	Missing []string `json:"missing,omitempty"` // the other members, each with the reason
+
+	Active   int       `json:"active"`   // clients, also those beyond --rows
+	Requests int64     `json:"requests"` // of all active clients
+	Users    []topUser `json:"users"`    // nil if the users are hidden
+}
+
+// topUser is the sum of the clients of a user. A user who connects for each request has no busy client.
+type topUser struct {
+	User     string `json:"user"`
+	Requests int64  `json:"requests"`
+	Clients  int    `json:"clients"`
+}
+
+// summarize adds up the clients, and then keeps the first rows of each list.
+func (t *clusterTop) summarize(o *topOptions) {
+	users := make(map[string]topUser)
+	for _, client := range t.Clients {
+		user := users[client.User]
+		users[client.User] = topUser{client.User, user.Requests + client.Requests, user.Clients + 1}
+		t.Requests += client.Requests
+	}
+	if t.Paths != nil {
+		t.Users = slices.AppendSeq([]topUser{}, maps.Values(users))
+	}
+	slices.SortFunc(t.Users, func(a, b topUser) int { return cmp.Or(cmp.Compare(b.Requests, a.Requests), cmp.Compare(a.User, b.User)) })
+	slices.SortStableFunc(t.Clients, topOrders[o.sort])
+	t.Active = len(t.Clients)
+	t.Clients, t.Paths, t.Users = t.Clients[:min(o.rows, t.Active)], t.Paths[:min(o.rows, len(t.Paths))], t.Users[:min(o.rows, len(t.Users))]
 }
 
 // memberTimeout limits the search for the admin ports of the members, so that a silent member delays a list only so long.
@@ -197,39 +225,32 @@ func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.D
 
 // printTop prints one list. On a terminal, it replaces the previous list.
 func printTop(out *cli.Output, top *clusterTop, o *topOptions) error {
-	slices.SortStableFunc(top.Clients, topOrders[o.sort])
+	top.summarize(o)
 	if out.JSON {
-		top.Clients, top.Paths = top.Clients[:min(o.rows, len(top.Clients))], top.Paths[:min(o.rows, len(top.Paths))]
 		return out.PrintJSON(top)
 	}
 	var text bytes.Buffer
 	if file, ok := out.Stdout.(*os.File); ok && !o.once && !cli.IsRedirected(file) {
 		text.WriteString("\x1b[H\x1b[J") // move the cursor to the upper left corner and clear the screen
 	}
-	if err := writeTop(&cli.Output{Stdout: &text}, top, o.rows); err != nil {
+	if err := writeTop(&cli.Output{Stdout: &text}, top); err != nil {
 		return err
 	}
 	_, err := out.Stdout.Write(text.Bytes())
 	return err
 }
 
-func writeTop(out *cli.Output, top *clusterTop, rows int) error {
+func writeTop(out *cli.Output, top *clusterTop) error {
 	perSecond := func(n int64) string { return formatRate(float64(n) / top.Seconds) }
 	kbPerSecond := func(n int64) string { return formatRate(float64(n) / 1000 / top.Seconds) }
-	var all zookeeper.TopClient
-	for _, client := range top.Clients {
-		all.Requests += client.Requests
-		all.Received += client.Received
-		all.Sent += client.Sent
-	}
-	fmt.Fprintf(out.Stdout, "%s  active clients: %d, requests a second: %s, counted at %s\n", time.Now().Format(time.TimeOnly), len(top.Clients),
-		perSecond(all.Requests), cmp.Or(strings.Join(top.Members, ", "), "one member only"))
+	fmt.Fprintf(out.Stdout, "%s  active clients: %d, requests a second: %s, counted at %s\n", time.Now().Format(time.TimeOnly), top.Active,
+		perSecond(top.Requests), cmp.Or(strings.Join(top.Members, ", "), "one member only"))
 	for _, missing := range top.Missing {
 		fmt.Fprintln(out.Stdout, "not counted at", quoteIfUnprintable(missing))
 	}
 	fmt.Fprintln(out.Stdout)
 	err := out.PrintTable("REQUESTS/S\tIN KB/S\tOUT KB/S\tLATENCY\tREAD\tWRITE\tSESSION\tCLIENT\tMEMBER\tUSER", func(row func(...any)) {
-		for _, client := range top.Clients[:min(rows, len(top.Clients))] {
+		for _, client := range top.Clients {
 			row(perSecond(client.Requests), kbPerSecond(client.Received), kbPerSecond(client.Sent), fmt.Sprintf("%.2fms", client.Latency),
 				formatLatency(client.ReadLatency, client.Reads), formatLatency(client.WriteLatency, client.Writes),
 				fmt.Sprintf("%#x", client.Session), client.Address, cmp.Or(client.Member, "-"), quoteIfUnprintable(cmp.Or(client.User, "-")))
@@ -244,7 +265,7 @@ func writeTop(out *cli.Output, top *clusterTop, rows int) error {
 	}
 	fmt.Fprintln(out.Stdout)
 	err = out.PrintTable("READS/S\tWRITES/S\tPATH", func(row func(...any)) {
-		for _, path := range top.Paths[:min(rows, len(top.Paths))] {
+		for _, path := range top.Paths {
 			row(perSecond(path.Reads), perSecond(path.Writes), quoteIfUnprintable(path.Path))
 		}
 	})
@@ -252,21 +273,9 @@ func writeTop(out *cli.Output, top *clusterTop, rows int) error {
 		return err
 	}
 	fmt.Fprintln(out.Stdout)
-	return writeTopUsers(out, top, rows)
-}
-
-// writeTopUsers adds up the clients of each user. A user who connects for each request has no busy client.
-func writeTopUsers(out *cli.Output, top *clusterTop, rows int) error {
-	requests, clients := make(map[string]int64), make(map[string]int)
-	for _, client := range top.Clients {
-		user := cmp.Or(client.User, "-")
-		requests[user] += client.Requests
-		clients[user]++
-	}
-	users := slices.SortedFunc(maps.Keys(requests), func(a, b string) int { return cmp.Or(cmp.Compare(requests[b], requests[a]), cmp.Compare(a, b)) })
 	return out.PrintTable("REQUESTS/S\tCLIENTS\tUSER", func(row func(...any)) {
-		for _, user := range users[:min(rows, len(users))] {
-			row(formatRate(float64(requests[user])/top.Seconds), clients[user], quoteIfUnprintable(user))
+		for _, user := range top.Users {
+			row(perSecond(user.Requests), user.Clients, quoteIfUnprintable(cmp.Or(user.User, "-")))
 		}
 	})
 }
