@@ -132,6 +132,7 @@ def finds_hidden_holders(page: Page, api: Api) -> None:
         page.sees(".locks", "/shop/report\t\n127.0.0.1 reporter session 0x")
         page.sees(".locks", f"/shop/web\t\nreporter lease {lease}")
         assert not page.text(".omitted") and "Revoke" not in page.text(".locks"), page.text("main")
+        page.sees(".locks", "Its user or an administrator can revoke the lease.")
         page.picture("locks-of-operator")
         page.open("sessions")
         page.sees("tbody tr", "/shop/report")

@@ -5,7 +5,7 @@ import threading
 
 from grove_api import Api, wait
 from page import Page
-from view_access import log_in
+from view_access import enter, log_in, row, tick
 
 
 def fill(api: Api) -> None:
@@ -140,6 +140,63 @@ def forgets_ended_login(page: Page, api: Api) -> None:
     page.click("Save")
     page.sees(".data", "private draft")
 
+    page.open("tokens")
+    page.click("New token")
+    page.type("dialog [name=comment]", "for the printer")
+    page.type("dialog [name=current]", "ann's")
+    end_login(page, api, "ann")
+    page.log_in("ann", "ann's")
+    page.lacks("dialog.login")
+    page.sees("dialog [name=comment]", "for the printer")
+    assert "ann's" not in everything(page)
+    page.click("Cancel", "dialog")
+    page.answer("Discard", True)
+
+
+def survives_repeated_writes(page: Page, api: Api) -> None:
+    """A browser repeats a write whose connection breaks. The conflict with the write itself is no failure."""
+    page.load(api.url, "spaces")
+    log_in(page, "bob", "bob's")
+    page.run("""const real = fetch;
+        window.fetch = async (address, options) => {
+            if (options.method !== 'GET' && !address.includes('/tokens')) await real(address, options);
+            return real(address, options);
+        };""")
+    page.click("New space")
+    enter(page, name="twice", path="/twice")
+    tick(page, "ann")
+    page.finish("Add")
+    assert "twice.owner" in api.send("GET", "users?name=ann")["roles"]
+    for place, label in (("roles", "New role"), ("users", "New user")):
+        page.open(place)
+        page.click(label)
+        enter(page, name="echo")
+        page.finish("Add")
+    page.click("New user")
+    enter(page, name="echo")
+    page.click("Add", "dialog")
+    page.sees("dialog .error", "Not done")
+    page.click("Cancel", "dialog")
+    page.answer("Discard", True)
+    for name, password in (("echo", "echo's"), ("bob", "newer")):
+        page.click("Password", row(name))
+        enter(page, current="bob's", password=password, again=password)
+        page.finish("Change")
+        page.sees("#notice", f"Changed the password of {name}")
+    api.send("PATCH", "users?name=bob", {"password": "bob's"})
+
+    for path in ("/grove", "/grove/modules"):
+        if not api.exists(path):
+            api.create(path)
+    api.create("/grove/modules/twice:checker")
+    page.load(api.url, "spaces")
+    log_in(page, "ann", "ann's")
+    page.click("Remove", row("twice"))
+    page.sees(".losses", "Deleted modules (1): twice:checker")
+    page.finish("Remove")
+    page.open("/calm")
+    page.sees(".data", "private draft")
+
 
 def warns_of_failed_logout(page: Page, _: Api) -> None:
     """Other errors and other views do not replace the warning that a token still works."""
@@ -179,4 +236,7 @@ def fits_every_screen(page: Page, api: Api) -> None:
     page.size(1300, 850)
 
 
-CHECKS = (works_in_many_tabs, shows_busy_node, stays_current, forgets_ended_login, warns_of_failed_logout, fits_every_screen)
+CHECKS = (
+    works_in_many_tabs, shows_busy_node, stays_current, forgets_ended_login, survives_repeated_writes,
+    warns_of_failed_logout, fits_every_screen,
+)  # fmt: skip

@@ -8,10 +8,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/rogpeppe/go-internal/diff"
-
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/history"
+	"github.com/grove-coordination/grove/sdk/shared/textdiff"
 )
 
 // histories reads and restores earlier versions of nodes.
@@ -179,7 +178,7 @@ func (h histories) compareTexts(c *call, t *texts) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return map[string]string{"diff": string(diff.Diff("before", before, "after", after))}, nil
+	return map[string]string{"diff": textdiff.Unified("before", before, "after", after)}, nil
 }
 
 // guardedClient writes a node only if it still has an mzxid. 0 stands for a missing node.

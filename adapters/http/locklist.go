@@ -24,10 +24,11 @@ type Inspector interface {
 	Identify(ctx context.Context, who []sdk.Identity, user, password string) ([]sdk.Identity, *access.Caller, error)
 }
 
-// A page of the list has at most so many locks, with so many contenders each, and looks at so many leases.
+// A page of the list has at most so many locks, with so many contenders each, and looks at so many paths and leases.
 const (
 	mostLocks      = 500
 	mostContenders = 50
+	mostLockPaths  = 5000
 	mostLockLeases = 50_000
 )
 
@@ -77,8 +78,12 @@ func (l locks) getLocks(c *call) (any, error) {
 		seer.clients = l.sessions.host.Clients(c.ctx)
 	}
 	for i, path := range paths {
-		if i == mostLocks {
-			list.Next = paths[i-1]
+		if i == mostLockPaths && len(list.Locks) == 0 {
+			list.lacks(fmt.Sprintf("the locks after %d that you may not read", mostLockPaths))
+			break
+		}
+		if i == mostLockPaths || len(list.Locks) == mostLocks {
+			list.Next = list.Locks[len(list.Locks)-1].Path // never a hidden lock, whose path is secret
 			break
 		}
 		q, err := seer.queueOf(path, parents[path])
@@ -122,6 +127,10 @@ func (l locks) findLocks(s *seer, list *lockList) (map[string][]string, error) {
 			}
 		}
 	}
+	noLeases, err := s.call.query.flag("no_leases")
+	if err != nil {
+		return nil, err
+	}
 	sessions, err := l.sessions.all(s.call)
 	if err != nil {
 		return nil, err
@@ -129,7 +138,10 @@ func (l locks) findLocks(s *seer, list *lockList) (map[string][]string, error) {
 	for i := range sessions {
 		add(sessions[i].Ephemerals, 0)
 	}
-	release, err := l.sessions.listing.Take(s.call.ctx, s.call.login.owner(), s.call.login)
+	if noLeases {
+		return parents, nil
+	}
+	release, err := l.sessions.leaseScan.Take(s.call.ctx, s.call.login.owner(), s.call.login)
 	if err != nil {
 		return nil, busy(err)
 	}

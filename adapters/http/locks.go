@@ -38,7 +38,7 @@ func (l locks) routes() []route {
 		{"DELETE /v1/election", "path lease token", releasing, onPath(l.release)},
 		{"GET /v1/election", "path sync", plain, onPath(l.getHolder)},
 		{"GET /v1/election/observe", "path sync", streaming, onPath(l.observe)},
-		{"GET /v1/locks", "after", plain, l.getLocks},
+		{"GET /v1/locks", "after no_leases", plain, l.getLocks},
 	}
 }
 

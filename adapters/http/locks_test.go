@@ -388,3 +388,60 @@ func TestLockList(t *testing.T) {
 		}
 	})
 }
+
+func TestCursorOfTheLockListIsNeverAHiddenPath(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		host := open(t, core.Config{})
+		a := serve(t, host, http.Config{})
+		session, err := host.Open(t.Context(), sdk.Login{Timeout: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		holder := sdk.NewCaller(session)
+		defer holder.Close(t.Context())
+		var ops []sdk.Op
+		for i := range 502 {
+			path, acl := fmt.Sprintf("/job%03d", i), sdk.OpenACL()
+			if i == 499 {
+				path, acl = path+"-secret", []sdk.ACL{{Perms: sdk.PermCreate, Identity: sdk.Anyone}}
+			}
+			ops = append(ops, sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: acl},
+				sdk.Op{Kind: sdk.OpCreate, Path: path + "/a__WRIT__", Mode: sdk.ModeEphemeralSequential, ACL: sdk.OpenACL()})
+		}
+		if _, err := holder.Do(t.Context(), sdk.Op{Kind: sdk.OpMulti, Ops: ops}); err != nil {
+			t.Fatal(err)
+		}
+		var page struct{ Next string }
+		if a.ask("GET", "/v1/locks?sync=true", "", &page); page.Next != "/job500" {
+			t.Errorf("the cursor is %q", page.Next)
+		}
+		a.has("GET", "/v1/locks?after=/job500", "", `"/job501"`, `"complete":true`)
+	})
+}
+
+// slowInspector takes ten seconds for each read.
+type slowInspector struct{ http.Inspector }
+
+func (slowInspector) Inspect(context.Context, sdk.Op) (sdk.Result, error) {
+	time.Sleep(10 * time.Second)
+	return sdk.Result{}, nil
+}
+
+func TestSearchForLocksOfLeasesDelaysNoOtherList(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{Inspector: slowInspector{}})
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			a.send("GET", "/v1/locks", "")
+		}()
+		time.Sleep(2 * time.Second)
+		for _, address := range []string{"/v1/sessions", "/v1/locks?no_leases=true"} {
+			began := time.Now()
+			if a.ask("GET", address, "", nil); time.Since(began) > time.Second {
+				t.Errorf("%s takes %v", address, time.Since(began))
+			}
+		}
+		<-done
+	})
+}

@@ -33,6 +33,7 @@ func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving context.Con
 	logins := newLogins(cfg, host)
 	sessions := &sessions{
 		host: host, showAddresses: cfg.ShowAddresses, inspector: cfg.Inspector, listing: places.New(1, "lists of sessions"),
+		leaseScan: places.New(1, "lists of locks"),
 	}
 	snapshots, shared := places.New(maxSnapshots, "snapshots"), newCallers(serving, host, cfg, false)
 	return &router{

@@ -25,6 +25,7 @@ type sessions struct {
 	showAddresses bool         // to every caller; otherwise only with the right sessions
 	inspector     Inspector    // may be nil
 	listing       *places.Pool // the request that lists sessions has the only place
+	leaseScan     *places.Pool // the same for the request that looks for the locks of leases
 }
 
 func (h *sessions) routes() []route {

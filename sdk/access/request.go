@@ -131,7 +131,8 @@ type Effects struct {
 	Guard         string   `json:"guard"`
 	Accounts      []string `json:"accounts,omitempty"` // service accounts
 	Tokens        []Token  `json:"tokens,omitempty"`
-	Rules         []string `json:"rules,omitempty"` // their paths
+	Rules         []string `json:"rules,omitempty"`   // their paths
+	Modules       []string `json:"modules,omitempty"` // their paths
 	Roles         []string `json:"roles,omitempty"`
 	Holders       []string `json:"holders,omitempty"`        // the accounts that stay, and lose a role
 	NarrowedRoles []string `json:"narrowed_roles,omitempty"` // the roles that stay, and lose grants

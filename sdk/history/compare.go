@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"github.com/rogpeppe/go-internal/diff"
-
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/textdiff"
 )
 
 // Comparison says how two versions of a node's data differ.
@@ -46,7 +45,7 @@ func compare(path string, byNumber bool, read func(side int) (Change, error)) (C
 			}
 			return fmt.Sprintf("%s version %d", path, c.Version)
 		}
-		result.Diff = string(diff.Diff(label(a), a.Data, label(b), b.Data))
+		result.Diff = textdiff.Unified(label(a), a.Data, label(b), b.Data)
 	}
 	return result, nil
 }

@@ -4,7 +4,7 @@ import { report } from "./access.js";
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { count, element, say } from "./dom.js";
-import { verified } from "./drafts.js";
+import { verified, verifiedChange } from "./drafts.js";
 
 const kinds = { users: "account", roles: "role", spaces: "space" };
 
@@ -12,6 +12,12 @@ const kinds = { users: "account", roles: "role", spaces: "space" };
 export async function review(verb, route, name) {
   const answer = await api.get("review", { action: `${verb}-${kinds[route]}`, name });
   return { entry: answer[`${kinds[route]}s`][0], ...answer.effects };
+}
+
+/** Adds an entry. The answer is undefined if it was lost. @param {string} route @param {{name: string}} entry */
+export function add(route, entry) {
+  const exists = () => api.get(route, { name: entry.name }).then(() => true, (error) => (error.name === "NoNode" ? false : Promise.reject(error)));
+  return verifiedChange(() => api.post(route, entry), exists);
 }
 
 /**
@@ -31,11 +37,12 @@ export async function saveChange(route, shown, valuesOf, wanted, change = undefi
 }
 
 /** Lists what a removal deletes, and then what it changes. @param {any} effects from review */
-function losses({ accounts, tokens, logins, consumers, streams, rules, roles, holders, narrowed_roles: narrowed }) {
+function losses({ accounts, tokens, logins, consumers, streams, rules, modules, roles, holders, narrowed_roles: narrowed }) {
+  const nameOf = (path) => path.split("/").pop();
   const item = (title, names) => names?.length > 0 && element("li", {}, element("strong", {}, `${title} (${names.length}): `), names.join(", "));
   return element("ul", { class: "losses" }, item("Deleted service accounts", accounts),
     item("Deleted NATS consumers, with their offsets", consumers), item("Deleted NATS streams, whose consumers this member cannot list", streams),
-    item("Deleted rules", rules?.map((path) => path.split("/").pop())), item("Deleted roles", roles),
+    item("Deleted rules", rules?.map(nameOf)), item("Deleted modules", modules?.map(nameOf)), item("Deleted roles", roles),
     item("Revoked tokens", tokens?.map(({ id, account, comment }) => `${comment ? `“${comment}”` : id} of ${account}`)),
     logins && element("li", {}, `The ${count(logins, "login")} with a token will end.`),
     item("Users that lose a role", holders), item("Roles that lose their grants in it", narrowed));

@@ -3,8 +3,9 @@
 import * as api from "./api.js";
 import { holds } from "./data.js";
 import { Dialog } from "./dialog.js";
-import { button, bytes, count, element, field, fill, isWithin, nodeLink, number, say, table } from "./dom.js";
-import { verified } from "./drafts.js";
+import { button, bytes, count, element, field, fill, isWithin, nodeLink, number, say } from "./dom.js";
+import { verified, verifiedChange } from "./drafts.js";
+import { forgetList, listTable } from "./table.js";
 
 const previewBytes = 100; // that the server sends of a value
 
@@ -34,7 +35,8 @@ export async function createKey(suggested = "") {
   await new Dialog("New key", "Create", [field("Key", "key", { required: true, autofocus: true, value: suggested }), field("Value", "value", { rows: 5 })], { wide: true })
     .run(async (dialog) => {
       const key = dialog.field("key").value, data = dialog.field("value").value;
-      made = await verified(api.post("keys", { key, data }), async () => holds((await readKey(key)).path, data)) ?? await readKey(key);
+      const isMade = () => readKey(key).then((found) => Boolean(found) && holds(found.path, data));
+      made = await verifiedChange(() => api.post("keys", { key, data }), isMade) ?? await readKey(key);
     });
   return made?.path ?? "";
 }
@@ -71,6 +73,7 @@ export class Keys {
 
   search() {
     Object.assign(this, { prefix: this.form.elements.prefix.value, pages: 1, top: 0 });
+    forgetList("etcd-keys");
     fill(this.results);
     this.load();
   }
@@ -89,11 +92,11 @@ export class Keys {
       }
       signal.throwIfAborted();
       if (after) this.pages++;
-      fill(this.results, all.length > 0 && table(["key", "value", "version", "create revision", "mod revision", "lease", ""], all.map((key) => [
+      fill(this.results, all.length > 0 && listTable("etcd-keys", ["key", "value", "version", "create revision", "mod revision", "lease", ""], all, (key) => [
         nodeLink(key.path, key.key), valueOf(key), String(key.version), String(key.create_revision), String(key.mod_revision), leaseOf(key),
-        button("Delete", async () => await deleteKey(key.key) && this.load(), { class: "small danger" })])));
+        button("Delete", async () => await deleteKey(key.key) && this.load(), { class: "small danger", "data-of": key.key })]));
       fill(this.progress, page.next && button("More keys", () => this.load(page.next, all)),
-        element("span", {}, count(all.length, "key"), page.revision > 0 && ` at revision ${page.revision}`, ".",
+        element("span", {}, count(all.length, "key"), page.revision > 0 && ` at revision ${page.revision}`, ".", page.next && " The filter and the order cover only these keys.",
           !page.complete && " Many follow that you may not read: give a longer prefix."));
     } catch (error) {
       if (signal.aborted) return;

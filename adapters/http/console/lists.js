@@ -8,6 +8,7 @@ import { listTable } from "./table.js";
 
 const sessions = new Poll((signal) => api.getAll("sessions", {}, signal), 5);
 const locks = new Poll((signal) => api.getAll("locks", {}, signal), 3);
+const sessionLocks = new Poll((signal) => api.getAll("locks", { no_leases: true }, signal), 5);
 const leases = new Poll((signal) => api.getAll("leases", { limit: 1000 }, signal).then((all) => ({ ...all, time: Date.now() })), 3);
 const watches = new Poll((signal) => api.get("watches", {}, signal), 3);
 
@@ -25,10 +26,10 @@ function omissions(all) {
   return element("p", { class: "warning omitted" }, missing.length > 0 && `The list leaves out ${missing.join(", and ")}.`);
 }
 
-/** Returns the paths of the locks that each session and each lease holds, by its ID. @returns {Map<string, string[]>} */
-function heldLocks() {
+/** Returns the paths of the locks that each session and each lease holds, by its ID. @param {Poll} from @returns {Map<string, string[]>} */
+function heldLocks(from = locks) {
   const held = new Map();
-  for (const { path, contenders } of locks.value?.entries ?? []) {
+  for (const { path, contenders } of from.value?.entries ?? []) {
     for (const { holds, session, lease } of contenders) {
       const paths = held.get(session ?? lease) ?? [];
       if (holds && paths.at(-1) !== path) held.set(session ?? lease, [...paths, path]);
@@ -38,16 +39,16 @@ function heldLocks() {
 }
 
 /** Makes a button that asks whether to end a session or a lease, and names its client and its locks. */
-function endButton(one) {
+function endButton(one, from = locks) {
   const id = one.lease ?? one.session ?? one.id, of = client(one) && ` of ${client(one)}`;
   const [label, kind, effect, end] = one.lease ? ["Revoke", "lease", "Its nodes are deleted.", () => api.remove("lease", { lease: id })]
     : ["End", "session", "Its ephemeral nodes are deleted, and its client needs a new session.", () => api.remove("sessions", { id })];
   return button(label, () => {
-    const held = heldLocks().get(id) ?? [], named = held.slice(0, 20).join(", ") + (held.length > 20 ? ` and ${held.length - 20} more` : "");
+    const held = heldLocks(from).get(id) ?? [], named = held.slice(0, 20).join(", ") + (held.length > 20 ? ` and ${held.length - 20} more` : "");
     const lost = held.length > 0 ? `It loses ${count(held.length, "lock")}: ${named}.` : "It loses any lock that it holds.";
     ask(`${label} ${kind} ${id}${of}?`, `${label} the ${kind}`, `${lost} ${effect}`, async () => {
       await end();
-      for (const poll of [sessions, leases, locks]) poll.expire();
+      for (const poll of [sessions, leases, locks, sessionLocks]) poll.expire();
     });
   }, { class: "danger small", "data-of": id + of });
 }
@@ -57,15 +58,15 @@ const nodeLinks = (paths, total) => total > 0 && list([...paths.map((path) => no
 
 /** The sessions of the cluster, those with ephemeral nodes first. */
 export const sessionsView = {
-  polls: [sessions, locks],
-  draw: (caller, _, held = heldLocks()) => [element("h1", {}, sessions.value ? count(sessions.value.entries.length, "session") : "Sessions"),
+  polls: [sessions, sessionLocks],
+  draw: (caller, _, held = heldLocks(sessionLocks)) => [element("h1", {}, sessions.value ? count(sessions.value.entries.length, "session") : "Sessions"),
     say("quiet", "A session is like a lease for a connected client. This console and Grove's own frontends, such as NATS, also have sessions."),
     sessions.show(({ entries, more, pages: [{ hidden }] }) => [
       omissions([more && `the sessions after the first ${number(entries.length)}`, hidden > 0 && `${count(hidden, "session")} of other teams`]),
       listTable("sessions", ["session", "client", "connected to", "opened", "timeout", "holds locks", "ephemeral nodes", "watches", ""],
         entries.toSorted((a, b) => b.ephemeral_count - a.ephemeral_count), (one) => [
           element("code", {}, one.id), client(one) || "–", one.member ?? "–", ago(one.opened || one.connected) || "–", `${one.timeout / 1000} s`,
-          lockLinks(held.get(one.id)), nodeLinks(one.ephemerals, one.ephemeral_count), one.watches ? number(one.watches) : "", isOperator(caller) && endButton(one)])])],
+          lockLinks(held.get(one.id)), nodeLinks(one.ephemerals, one.ephemeral_count), one.watches ? number(one.watches) : "", isOperator(caller) && endButton(one, sessionLocks)])])],
 };
 
 /** The leases of all frontends that the caller may use. */
@@ -87,7 +88,8 @@ export const locksView = {
   draw(caller) {
     const who = (one) => `${client(one)} ${one.lease ? `lease ${one.lease}` : one.session ? `session ${one.session}` : one.node?.split("/").at(-1) ?? "–"}`.trim();
     const contender = (one) => [one.shared && [badge("quiet", "read"), " "], one.node ? nodeLink(one.node, who(one)) : element("code", {}, who(one)),
-      one.since && element("span", { class: "quiet" }, " queued ", ago(one.since)), " ", one.holds && (one.usable || one.session && isOperator(caller)) && endButton(one)];
+      one.since && element("span", { class: "quiet" }, " queued ", ago(one.since)), " ", one.holds && (one.usable || one.session && isOperator(caller)) && endButton(one),
+      one.holds && one.lease && !one.usable && element("span", { class: "quiet" }, "Its user or an administrator can revoke the lease.")];
     const side = (lock, holds, total) => {
       const shown = lock.contenders.filter((one) => one.holds === holds);
       return total > 0 && list([...shown.map(contender), total > shown.length && `${number(total - shown.length)} not shown`]);

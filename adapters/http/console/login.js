@@ -102,9 +102,10 @@ export class Account {
     return true;
   }
 
-  /** Tells users apart; "" without a login. Only its password identifies a user without an account. */
+  /** Tells users apart; "" without a login. A digest identity, which only its password would identify, is new at each login. */
   get userKey() {
-    return this.login && (this.caller.account?.accounts.join() || this.login);
+    const { account, who, super: all } = this.caller;
+    return this.login && (account?.accounts.join() || (all || who.includes(`sasl:${this.user}`) ? `configured:${this.user}` : this.once));
   }
 
   /** Reads the roles of an account again. */
@@ -204,7 +205,7 @@ export class Account {
     api.setLogin(login, () => {});
     try {
       const changed = await change();
-      if (!changed.passwords.some((one) => one.expires)) this.ownToken = ""; // it has ended
+      if (!changed?.passwords.some((one) => one.expires)) this.ownToken = ""; // it has ended
       await this.usePassword(user, password);
       return changed;
     } finally {
@@ -216,7 +217,7 @@ export class Account {
   become(login, caller, more = {}) {
     keepToken("");
     this.dropToken().catch(() => {}); // otherwise it expires
-    Object.assign(this, { login, caller, user: "", gain: null, ownToken: "", grants: [], granted: [], spaces: [] }, more);
+    Object.assign(this, { login, caller, once: Symbol("login"), user: "", gain: null, ownToken: "", grants: [], granted: [], spaces: [] }, more);
     fail(null); // it was about the last login
     if (login) warn("");
     this.send(login);

@@ -111,7 +111,9 @@ function changeUser() {
   if (user !== "" || back) {
     const dialogs = [...document.querySelectorAll("dialog:not(.login)")], forms = dialogs.filter((one) => one.querySelector("textarea"));
     for (const one of dialogs) forms.includes(one) ? one.remove() : one.dispatchEvent(new Event("close"));
-    if (browser.node.editor || forms.length > 0) drafts.set(user, { browser: browser.node.editor && browser, forms });
+    for (const one of forms) for (const secret of one.querySelectorAll("[type=password]")) secret.value = "";
+    if (typeof user === "symbol") browser.node.editor?.release(); // this user cannot return
+    else if (browser.node.editor || forms.length > 0) drafts.set(user, { browser: browser.node.editor && browser, forms });
     browser.watching.abort();
     [browser, search, keys, can] = [back?.browser || new Browser(account), new Search(), new Keys(), new Can(account)];
     for (const poll of [status, counters]) poll.reset();

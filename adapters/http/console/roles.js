@@ -4,7 +4,7 @@ import { allowanceHelp, Listing, manages, parseAllowance, report, showAllowance,
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { badge, element, field } from "./dom.js";
-import { remove, saveChange } from "./guarded.js";
+import { add, remove, saveChange } from "./guarded.js";
 
 const roles = new Listing("roles");
 
@@ -15,7 +15,7 @@ function addRole(caller) {
   const name = field("Name; SPACE.NAME for a role of a space", "name", { required: true, autofocus: true, value: caller.super ? "" : `${caller.account.owns[0]}.` });
   return new Dialog("New role", "Add", [name, grantsField(caller, "")]).run(async (dialog) => {
     const role = { name: dialog.field("name").value, ...parseAllowance(dialog.field("grants").value) };
-    report(`Added ${role.name}.`, await api.post("roles", role));
+    report(`Added ${role.name}.`, await add("roles", role));
   });
 }
 

@@ -4,7 +4,7 @@ import { choose, Listing, parseSize, report } from "./access.js";
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { bytes, checkbox, element, field, nodeLink, number, say } from "./dom.js";
-import { remove, saveChange } from "./guarded.js";
+import { add, remove, saveChange } from "./guarded.js";
 import { gauge, useList, uses } from "./uses.js";
 
 const spaces = new Listing("spaces");
@@ -29,7 +29,7 @@ async function addSpace() {
   return new Dialog("New space", "Add", [field("Name", "name", { required: true, autofocus: true }), field("Path", "path", { required: true }), owners.view,
     settingFields({ weight: 1 }), say("quiet", "Clients without a role lose the nodes at this path at once.")]).run(async (dialog) => {
     const name = dialog.field("name").value, role = `${name}.owner`, notes = owners.chosen.size > 0 ? [] : [`Give its owners the role ${role}.`];
-    const added = await api.post("spaces", { name, path: dialog.field("path").value, ...settingsIn(dialog) });
+    const added = await add("spaces", { name, path: dialog.field("path").value, ...settingsIn(dialog) });
     for (const owner of owners.chosen) {
       await api.change("users", { name: owner }, { roles: [role] }).catch((error) => notes.push(`Give ${owner} the role ${role}, which has failed: ${error.message}.`));
     }

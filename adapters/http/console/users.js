@@ -4,7 +4,8 @@ import { choose, lines, Listing, loginAgain, manages, ownsSecrets, parseDuration
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { ago, ahead, badge, checkbox, element, field, say } from "./dom.js";
-import { remove, review, saveChange } from "./guarded.js";
+import { verifiedChange } from "./drafts.js";
+import { add, remove, review, saveChange } from "./guarded.js";
 import { addToken } from "./tokens.js";
 
 const users = new Listing("users");
@@ -27,7 +28,7 @@ async function addUser() {
   return new Dialog("New user", "Add", [field("Name", "name", { required: true, autofocus: true }), newPassword("Password; empty for none"), saslBox(false),
     roles.view, identitiesField("")]).run(async (dialog) => {
     const [name, password, identities] = ["name", "password", "identities"].map((key) => dialog.field(key).value);
-    report(`Added ${name}.`, await api.post("users",
+    report(`Added ${name}.`, await add("users",
       { name, password: password || undefined, sasl: dialog.field("sasl").checked, roles: [...roles.chosen], identities: lines(identities).map(parseIdentity) }));
   });
 }
@@ -37,7 +38,7 @@ async function addService(caller) {
   return new Dialog("New service account", "Add", [field("Name", "name", { required: true, autofocus: true, placeholder: "SPACE.NAME" }),
     newPassword("Password; empty for none"), roles.view]).run(async (dialog) => {
     const [name, password] = ["name", "password"].map((key) => dialog.field(key).value);
-    report(`Added ${name}.`, await api.post("users", { name, service: true, password: password || undefined, roles: [...roles.chosen] }));
+    report(`Added ${name}.`, await add("users", { name, service: true, password: password || undefined, roles: [...roles.chosen] }));
   });
 }
 
@@ -72,8 +73,15 @@ async function giveRoles(caller) {
   });
 }
 
+/** Changes the passwords that a review has shown. A change of the caller's own passwords can end the page's login. */
+function savePasswords({ entry: { name, passwords: shown }, guard }, change, dialog, caller) {
+  const isMade = () => api.get("users", { name }).then((user) => JSON.stringify(user.passwords) !== JSON.stringify(shown),
+    (error) => (error.status === 401 && caller.account?.accounts.includes(name)) || Promise.reject(error));
+  return verifiedChange(() => api.change("users", { name, guard }, change, loginAgain(dialog, caller)), isMade);
+}
+
 async function changePassword(name, account) {
-  const { caller } = account, { entry: user, guard } = await review("change", "users", name);
+  const { caller } = account, seen = await review("change", "users", name), user = seen.entry;
   return new Dialog(`Password of ${name}`, "Change", [!user.space && passwordAgain(caller), newPassword("New password", { required: true }),
     field("The new one again", "again", { type: "password", autocomplete: "new-password", required: true }), saslBox(user.passwords?.[0].sasl),
     user.passwords && [field("Keep the old one for", "keep", { placeholder: "such as 1h" }),
@@ -82,15 +90,15 @@ async function changePassword(name, account) {
     if (password !== dialog.field("again").value) throw new Error("The two new passwords differ.");
     const change = { password, sasl: dialog.field("sasl").checked, keep_old: keep ? parseDuration(keep) : undefined };
     report(`Changed the password of ${name}.`,
-      await account.replacingPassword(name, password, () => api.change("users", { name, guard }, change, loginAgain(dialog, caller))));
+      await account.replacingPassword(name, password, () => savePasswords(seen, change, dialog, caller)));
   });
 }
 
 async function endOldPassword(name, space, caller) {
-  const { guard } = await review("change", "users", name);
+  const seen = await review("change", "users", name);
   return new Dialog(`End the old password of ${name}?`, "End it", [say("", "Its connections and the tokens that it has created end too."),
     !space && passwordAgain(caller)], { danger: true })
-    .run(async (dialog) => report("Ended the old password.", await api.change("users", { name, guard }, { drop_old: true }, loginAgain(dialog, caller))));
+    .run(async (dialog) => report("Ended the old password.", await savePasswords(seen, { drop_old: true }, dialog, caller)));
 }
 
 const removeUser = (name) => remove("users", name, "Its passwords, sessions and leases end at once, and with them its locks and ephemeral nodes.");

@@ -58,6 +58,7 @@ func (t *Table) effectsOf(nodes *tree.Tree, c *access.Caller, r *access.Request)
 	if space, found := entry.(*access.Space); found && r.Do == access.RemoveSpace {
 		lost = slices.Sorted(slices.Values(t.rolesOfSpace(r.Name)))
 		e.Accounts, e.Roles, e.Rules = slices.Sorted(maps.Keys(t.services[r.Name])), lost, childrenWith(nodes, rulesRoot, r.Name+SpaceMark)
+		e.Modules = childrenWith(nodes, modulesRoot, r.Name+SpaceMark)
 		inside := func(g access.Grant) bool { return sdk.Below(g.Path, space.Path) }
 		for _, name := range slices.Sorted(maps.Keys(t.roles)) {
 			if spaceOfRole(name) != r.Name && slices.ContainsFunc(t.roles[name].Grants, inside) {

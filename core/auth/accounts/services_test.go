@@ -157,6 +157,18 @@ func TestRemovalOfASpaceDeletesOnlyWhatItsReviewHasNamed(t *testing.T) {
 	s.must(super, access.Request{Do: access.RemoveSpace, Name: "a", Guard: seen.Guard})
 }
 
+func TestReviewOfASpaceNamesAndGuardsItsModules(t *testing.T) {
+	s := newServiceStory(t)
+	seen := s.review(super, access.RemoveSpace, "a")
+	for _, path := range []string{sdk.GroveRoot, modulesRoot, modulesRoot + "/a:check", modulesRoot + "/b:check"} {
+		s.at.Nodes.Write(s.at.Stamp, tree.Actor{Identities: super}, &sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: sdk.OpenACL()}, nil)
+	}
+	if got := fmt.Sprint(s.review(super, access.RemoveSpace, "a").Modules); got != "[/grove/modules/a:check]" {
+		t.Errorf("the review names the modules %s", got)
+	}
+	s.fails(super, access.Request{Do: access.RemoveSpace, Name: "a", Guard: seen.Guard}, "has changed meanwhile")
+}
+
 func TestGuardedChangeKeepsTheChangeOfAColleague(t *testing.T) {
 	for _, change := range []access.Request{
 		{Do: access.ChangeSpace, Name: "a", Weight: new(int64(7))},

@@ -9,14 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rogpeppe/go-internal/diff"
-
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/shared/textdiff"
 )
 
 // preview holds what a dry run shows.
@@ -64,7 +63,7 @@ func difference(name, label string, before, after []byte) string {
 		if file == name+rulefolder.DescriptorsSuffix {
 			old, next = []byte(summarizeDescriptors(old)+"\n"), []byte(summarizeDescriptors(next)+"\n")
 		}
-		_, lines, _ := strings.Cut(string(diff.Diff("installed/"+file, old, label+"/"+file, next)), "\n")
+		_, lines, _ := strings.Cut(textdiff.Unified("installed/"+file, old, label+"/"+file, next), "\n")
 		all.WriteString(lines)
 	}
 	return all.String()

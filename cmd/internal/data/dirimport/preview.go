@@ -10,9 +10,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/rogpeppe/go-internal/diff"
-
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/sdk/shared/textdiff"
 )
 
 // Beyond these limits, a dry run shows sizes instead of a diff.
@@ -54,7 +53,7 @@ func (p *Plan) addDiffs() {
 			continue
 		case input <= min(maxInput, inputRoom) && growth <= min(maxDiff, room):
 			inputRoom -= input
-			_, lines, _ := strings.Cut(string(diff.Diff(from, old, cmp.Or(c.File, c.From), c.data)), "\n")
+			_, lines, _ := strings.Cut(textdiff.Unified(from, old, cmp.Or(c.File, c.From), c.data), "\n")
 			if len(lines) <= min(maxDiff, room) {
 				c.Diff, room = strings.Clone(lines), room-len(lines)
 				continue
@@ -125,7 +124,7 @@ func Diff(firstName string, first []byte, secondName string, second []byte) stri
 	case !isText(first) || !isText(second) || len(first)+len(second) > maxInput:
 		return fmt.Sprintf("binary or large data: %d and %d bytes\n", len(first), len(second))
 	}
-	_, lines, _ := strings.Cut(string(diff.Diff(firstName, first, secondName, second)), "\n")
+	_, lines, _ := strings.Cut(textdiff.Unified(firstName, first, secondName, second), "\n")
 	return lines
 }
 
