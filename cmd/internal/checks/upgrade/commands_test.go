@@ -83,7 +83,7 @@ grove() {
 	timeout 20 "$GROVE" --timeout=1s "$@" 2>errors >/dev/null </dev/null
 	[ $? = 2 ] || return 0
 	timeout 20 "$RELEASE" --timeout=1s "$@" >/dev/null 2>&1 </dev/null
-	[ $? = 2 ] || { echo "grove $*"; cat errors; } >&3
+	[ $? = 2 ] || echo "grove $*: refused with $(tr '\n' ' ' <errors | sed 's/ $//')" >&3
 }
 command_not_found_handle() { :; } # the user's own programs
 ssh() { :; }
@@ -92,8 +92,13 @@ SOURCE=. NOW=2026-01-01T00:00:00Z MEMBERS=n1=127.0.0.1:2888 i=1
 	shell := exec.CommandContext(t.Context(), "unshare", "--map-root-user", "--net", "bash", "-c", "exec 3>&1\n"+wrapper+strings.Join(lines, "\n")+"\nwait\necho done >&3")
 	shell.Dir, shell.Env = t.TempDir(), append(os.Environ(), "GROVE="+today.grove(), "RELEASE="+release.grove())
 	createRedirected(t, shell.Dir, lines)
-	if out, err := shell.CombinedOutput(); err != nil || string(out) != "done\n" {
-		t.Errorf("this version does not accept: %v\n%s", err, out)
+	out, err := shell.CombinedOutput()
+	refused, done := strings.CutSuffix(string(out), "done\n")
+	if err != nil || !done {
+		t.Fatalf("the shell has failed: %v\n%s", err, out)
+	}
+	for line := range strings.Lines(refused) {
+		differs(t, "%s", strings.TrimSpace(line))
 	}
 }
 
