@@ -93,7 +93,8 @@ def main() -> None:
         checks = [check for view in (*views, view_hosts, behind_proxy) for check in view.CHECKS]
         run_single(grove, folder / "single", page, checks, view_nodes.fill, *nats, f"--http.hosts={PROXY_HOST}")
         run_single(grove, folder / "whole", page, whole_page.CHECKS, whole_page.fill)
-        run_single(grove, folder / "operator", page, [view_lists.finds_hidden_holders], await_accounts)
+        of_holders = view_lists.finds_hidden_holders, view_lists.releases_lock_of_another_user
+        run_single(grove, folder / "operator", page, of_holders, await_accounts)
         key, certificate = secured_cluster.certify(folder)
         tls = f"--nats.tls_cert={certificate}", f"--nats.tls_key={key}"
         run_single(grove, folder / "tls", page, [view_overview.shows_nats_with_tls], lambda _: None, *nats, *tls)

@@ -137,6 +137,7 @@ def works_without_quorum(page: Page, members: list[Api]) -> None:
     page.sees("#login", "root (administrator)")
     page.sees(".health", "Not serving\nn2, n3 are unavailable")
     page.sees(".tiles", "1 of 3\nmembers up, no quorum")
+    page.has_tabs("Access", "Keys", "Leases", "NATS")  # the member cannot tell which ports are off
     page.picture("overview-outage")
     page.click("Members", "nav")
     wait(lambda: page.count(".members .badge.error") == 2, "the view names the dead members")

@@ -2,7 +2,7 @@
 
 from grove_api import Api, acl, running, wait
 from page import Page
-from view_access import log_in
+from view_access import log_in, row
 
 HOLDERS, WAITING = "tbody td:nth-child(2)", "tbody td:nth-child(3)"
 
@@ -134,12 +134,53 @@ def finds_hidden_holders(page: Page, api: Api) -> None:
         assert not page.text(".omitted") and "Revoke" not in page.text(".locks"), page.text("main")
         page.sees(".locks", "Its user or an administrator can revoke the lease.")
         page.picture("locks-of-operator")
+        page.open("leases")
+        page.sees(".omitted", "1 lease that you may not use")
         page.open("sessions")
         page.sees("tbody tr", "/shop/report")
         page.click("End", "tbody")
         page.sees("dialog", "It loses 1 lock: /shop/report.")
         page.finish("End the session")
         wait(lambda: not api.send("GET", "lock?path=/shop/report")["holder"], "the lock is free")
+
+
+def releases_lock_of_another_user(page: Page, api: Api) -> None:
+    """An owner may not use the lease of a service account. The page still warns of its lock, and releases it."""
+    owner, worker = "ann:secret", "mill.worker:secret"
+    api.send("POST", "spaces", {"name": "mill", "path": "/mill"})
+    api.send("POST", "users", {"name": "ann", "password": "secret", "roles": ["mill.owner"]})
+    api.send("POST", "roles", {"name": "mill.app", "grants": [{"path": "/mill", "perms": "cdrw"}]}, owner)
+    api.send("POST", "users", {"name": "mill.worker", "service": True, "password": "secret", "roles": ["mill.app"]}, owner)
+    api.run("history", "on", "/mill")
+    api.create("/mill/empty", login=owner)
+    lease = api.send("POST", "lease", {"ttl": 3_600_000}, worker)["lease"]
+    held = api.send("POST", "lock", {"path": "/mill/locks/http", "lease": lease}, worker)
+    api.send("POST", "multi", {"ops": [{"op": "put", "path": "/mill/locks/alive", "lease": lease}]}, worker)
+    assert api.status("POST", "copy", {"from": "/mill/locks", "to": "/mill/moved", "move": True}, owner) != 200
+    api.status("POST", "copy", {"from": "/mill/empty", "to": "/mill/locks", "overwrite": True, "delete": True}, owner)
+    api.status("POST", "revert", {"path": "/mill", "zxid": held["token"]}, owner)
+    assert api.send("GET", "lock?path=/mill/locks/http")["holder"]["node"] == held["node"]
+    page.load(api.url, "locks")
+    log_in(page, "ann", "secret")
+    page.open("/mill/locks")
+    page.click("Delete")
+    page.sees(".preview", f"{held['node']} holds a lock")
+    page.sees(".preview", "/mill/locks/alive ephemeral")
+    page.finish("Cancel")
+    page.open(held["node"])
+    page.sees(".heading", "lock-")
+    page.click("Delete")
+    page.sees("dialog p.warning", "click Release in Locks")
+    page.finish("Cancel")
+    page.open("users")
+    page.click("Remove", row("mill.worker"))
+    page.sees("dialog .losses", "Released locks (1): /mill/locks/http")
+    page.finish("Cancel")
+    page.open("locks")
+    page.click("Release", "tbody")
+    page.sees("dialog", "This deletes 5 nodes")
+    page.finish("Release the lock")
+    api.run("lock", "/mill/locks/http", "--wait", "0s", "--", "true")
 
 
 def forgets_refused_login(page: Page, _: Api) -> None:

@@ -93,7 +93,7 @@ def deletes(page: Page, api: Api) -> None:
 
 
 def names_what_is_lost(page: Page, api: Api) -> None:
-    """A long preview begins with what is overwritten, and names all that is deleted. A held Enter confirms nothing."""
+    """A long preview begins with what is overwritten, and names all that is deleted. No second Enter confirms it."""
     paths = ["/wide", *(f"/wide/{i:03}" for i in range(250)), "/wide/z", "/narrow", "/narrow/z"]
     api.send("POST", "multi", {"ops": [{"op": "create", "path": path, "data": path * path.endswith("z")} for path in paths]})
     api.send("PUT", "acl", {"path": "/wide/z", "acl": acl("cdrwa ip:127.0.0.1")})
@@ -107,6 +107,7 @@ def names_what_is_lost(page: Page, api: Api) -> None:
     page.sees(".preview", "and 51 more new nodes")
     held = {"type": "keyDown", "key": "Enter", "text": "\r", "windowsVirtualKeyCode": 13, "autoRepeat": True}
     page.browser.execute_cdp_cmd("Input.dispatchKeyEvent", held)
+    page.type("dialog [name=to]", Keys.ENTER)
     assert page.text("dialog .primary") == "Copy" and not page.text("dialog [role=status]") and not api.exists("/narrow/000")
     with losing_answers(page, "copy"):
         page.finish("Copy")
@@ -132,6 +133,8 @@ def moves(page: Page, api: Api) -> None:
     page.click("Move", "dialog")
     page.sees("dialog .error", "Not done: the plan has changed")
     page.sees(".preview", "create /there/late")
+    page.sees("dialog .result", "2 nodes to create at the new path, and to delete at the old path")
+    page.sees(".preview", "delete /here: also the 1 node below it")
     page.picture("move")
     assert not page.text("dialog p.warning"), "the transaction checks the ACLs too"
     page.finish("Move")

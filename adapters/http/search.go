@@ -20,7 +20,7 @@ type match struct {
 	Path    string `json:"path"`
 	Excerpt string `json:"excerpt,omitempty"` // of the data around the match, in its own case if that keeps its length
 
-	Ephemeral bool `json:"ephemeral,omitempty"` // it belongs to a session, or to one of the leases in searcher.leased
+	Ephemeral bool `json:"ephemeral,omitempty"` // it belongs to a session, or with the parameter leases to a lease
 }
 
 // found is the answer to one request of a search.
@@ -39,6 +39,7 @@ type searcher struct {
 	name, data  string // in lower case
 	limit, size int
 	leased      map[string]bool // with the parameter leases: the nodes of those that the caller may use
+	moreLeases  bool            // leased lacks the nodes of some leases
 }
 
 // errPageFull ends the walk of a searcher.
@@ -81,17 +82,31 @@ func (s *searcher) readLeases() error {
 		return err
 	}
 	ids, err := leaseIDs(s.call)
-	s.leased = make(map[string]bool)
+	s.leased, s.moreLeases = make(map[string]bool), len(ids) > mostLeases
 	for _, id := range ids[:min(len(ids), mostLeases)] {
 		m, err := s.call.do(sdk.Op{Kind: sdk.OpGetLease, Lease: id, Version: sdk.AnyVersion})
 		if err != nil && !isHiddenOrGone(m.Code) {
 			return err
 		}
+		s.moreLeases = s.moreLeases || m.Code == sdk.CodeNoAuth
 		for _, path := range m.Result.Children {
 			s.leased[path] = true
 		}
 	}
 	return err
+}
+
+// isEphemeral reports whether a node ends with a session or a lease. Only the node itself tells of another user's lease.
+func (s *searcher) isEphemeral(node *sdk.OpResult) (bool, error) {
+	known := node.Stat.EphemeralOwner != 0 || s.leased[node.Path]
+	if known || !s.moreLeases || node.Code != sdk.OK {
+		return known, nil
+	}
+	m, err := s.call.do(sdk.Op{Kind: sdk.OpGetNode, Path: node.Path})
+	if isHiddenOrGone(m.Code) {
+		return false, nil
+	}
+	return m.Result.Attributes != nil && m.Result.Attributes.Lease != 0, err
 }
 
 // read sends a request of the walk, and counts the bytes of its reply.
@@ -113,7 +128,11 @@ func (s *searcher) visit(node *sdk.OpResult) error {
 		s.Private++
 	}
 	if excerpt, has := granted.Match(node, s.name, s.data); has {
-		s.Matches = append(s.Matches, match{node.Path, excerpt, node.Stat.EphemeralOwner != 0 || s.leased[node.Path]})
+		ephemeral, err := s.isEphemeral(node)
+		if err != nil {
+			return err
+		}
+		s.Matches = append(s.Matches, match{node.Path, excerpt, ephemeral})
 	}
 	if len(s.Matches) < s.limit && s.Visited < searchNodes && s.size < searchBytes {
 		return nil

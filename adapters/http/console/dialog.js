@@ -4,6 +4,8 @@ import { button, element, fill } from "./dom.js";
 import { locked, mayDrop, outcome, protect } from "./drafts.js";
 import { fail, inform } from "./notice.js";
 
+const readingTime = 1000; // milliseconds
+
 export class Dialog {
   /** With protects false, the dialog saves nothing, and Cancel drops the typed text without a question. */
   constructor(title, action, content, { danger = false, wide = false, protects = true } = {}) {
@@ -17,7 +19,7 @@ export class Dialog {
     this.element = element("dialog", { class: wide && "wide" }, this.form);
     const initial = this.typed();
     this.isTyped = () => protects && this.typed() !== initial;
-    Object.assign(this, { title, protects, busy: false, saving: false });
+    Object.assign(this, { title, protects, busy: false, saving: false, previewed: 0 });
   }
 
   typed() {
@@ -32,7 +34,14 @@ export class Dialog {
   /** Shows something above the buttons, and gives the main button another label. */
   show(action, ...content) {
     this.primary.textContent = action;
+    this.previewed = action !== "Preview" && content.length > 0 ? performance.now() : 0;
     fill(this.result, ...content);
+  }
+
+  /** Reports whether a key would confirm a preview by accident: Enter in a field, or a key on the button before the user can read. */
+  isHasty({ key, target }) {
+    if (!this.previewed) return false;
+    return target === this.primary ? ["Enter", " "].includes(key) && performance.now() - this.previewed < readingTime : key === "Enter" && target.matches("input");
   }
 
   /**
@@ -62,7 +71,7 @@ export class Dialog {
       this.form.addEventListener("input", () => fill(this.error));
       // A browser lets a page refuse only every second cancel, but every key.
       this.element.addEventListener("keydown", (event) => {
-        if (event.key === "Enter" && event.repeat && !event.target.matches("textarea")) event.preventDefault();
+        if (event.key === "Enter" && event.repeat && !event.target.matches("textarea") || this.isHasty(event)) event.preventDefault();
         if (event.key !== "Escape") return;
         event.preventDefault();
         this.cancel();

@@ -5,6 +5,7 @@ import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { count, element, say } from "./dom.js";
 import { verified, verifiedChange } from "./drafts.js";
+import { heldBy } from "./holders.js";
 
 const kinds = { users: "account", roles: "role", spaces: "space" };
 
@@ -37,10 +38,10 @@ export async function saveChange(route, shown, valuesOf, wanted, change = undefi
 }
 
 /** Lists what a removal deletes, and then what it changes. @param {any} effects from review */
-function losses({ accounts, tokens, logins, consumers, streams, rules, modules, roles, holders, narrowed_roles: narrowed }) {
+function losses({ accounts, tokens, logins, consumers, streams, rules, modules, roles, holders, narrowed_roles: narrowed, locks, ephemerals }) {
   const nameOf = (path) => path.split("/").pop();
   const item = (title, names) => names?.length > 0 && element("li", {}, element("strong", {}, `${title} (${names.length}): `), names.join(", "));
-  return element("ul", { class: "losses" }, item("Deleted service accounts", accounts),
+  return element("ul", { class: "losses" }, item("Released locks", locks), item("Deleted ephemeral nodes", ephemerals), item("Deleted service accounts", accounts),
     item("Deleted NATS consumers, with their offsets", consumers), item("Deleted NATS streams, whose consumers this member cannot list", streams),
     item("Deleted rules", rules?.map(nameOf)), item("Deleted modules", modules?.map(nameOf)), item("Deleted roles", roles),
     item("Revoked tokens", tokens?.map(({ id, account, comment }) => `${comment ? `“${comment}”` : id} of ${account}`)),
@@ -55,7 +56,8 @@ export function remove(route, name, text, force = undefined) {
   const isGone = () => api.get(route, { name }).then(() => false, (error) => error.name === "NoNode");
   return dialog.review(async () => {
     const effects = await review("remove", route, name);
-    dialog.show("Remove", losses(effects));
+    const held = await heldBy(route === "users" ? [name] : effects.accounts ?? []).catch((error) => ({ error }));
+    dialog.show("Remove", losses({ ...effects, ...held }), held.error && say("warning", `The list lacks locks and ephemeral nodes: ${held.error.message}`));
     return effects;
   }, async ({ guard }) => report(`Removed ${name}.`, await verified(api.remove(route, { name, guard, force: force?.control.checked }), isGone)));
 }

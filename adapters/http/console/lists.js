@@ -3,6 +3,7 @@
 import * as api from "./api.js";
 import { ask } from "./dialog.js";
 import { ago, ahead, badge, button, count, element, nodeLink, number, say, userNames } from "./dom.js";
+import { release } from "./holders.js";
 import { Poll } from "./poll.js";
 import { listTable } from "./table.js";
 
@@ -89,6 +90,7 @@ export const locksView = {
     const who = (one) => `${client(one)} ${one.lease ? `lease ${one.lease}` : one.session ? `session ${one.session}` : one.node?.split("/").at(-1) ?? "–"}`.trim();
     const contender = (one) => [one.shared && [badge("quiet", "read"), " "], one.node ? nodeLink(one.node, who(one)) : element("code", {}, who(one)),
       one.since && element("span", { class: "quiet" }, " queued ", ago(one.since)), " ", one.holds && (one.usable || one.session && isOperator(caller)) && endButton(one),
+      " ", one.holds && one.node && button("Release", () => release(one.node, who(one)).then(() => locks.expire()), { class: "danger small", "data-of": one.node }), " ",
       one.holds && one.lease && !one.usable && element("span", { class: "quiet" }, "Its user or an administrator can revoke the lease.")];
     const side = (lock, holds, total) => {
       const shown = lock.contenders.filter((one) => one.holds === holds);

@@ -3,7 +3,7 @@
 import { createChild, editPermissions } from "./acl.js";
 import * as api from "./api.js";
 import { bytesOf, download, isHuge, readIfExists, show, textOf } from "./data.js";
-import { ago, badge, button, bytes, count, element, fill, join, link, nodeLink, parentOf, patch, say, table } from "./dom.js";
+import { ago, badge, button, bytes, count, element, fill, isWithin, join, link, nodeLink, parentOf, patch, say, table } from "./dom.js";
 import { mayDrop } from "./drafts.js";
 import { Editor, mixesLineEnds, upload } from "./editor.js";
 import { history, restore, transactions } from "./history.js";
@@ -109,6 +109,7 @@ export class NodeView {
     const { stat, path } = this.node, caller = this.account.caller, text = this.data ? textOf(this.data) : "";
     const huge = isHuge(this.data), obstacle = huge ? "The data is too large" : text === null ? "The data is not text" : "";
     const has = (letter) => this.letters?.includes(letter) ?? may(caller, letter === "d" ? this.above : this.acl, letter);
+    const copies = path !== "/" && !["/grove", "/zookeeper"].some((root) => isWithin(path, root)), isRule = path.startsWith(rulePath(""));
     const goTo = (made) => { if (made) location.hash = link(made); };
     const action = (label, run, properties) => button(label, () => this.change(run), properties);
     this.content = element("div");
@@ -118,9 +119,9 @@ export class NodeView {
       has("w") && button("Edit", () => this.edit(text), { disabled: obstacle !== "", title: obstacle || "e", id: "edit" }),
       has("c") && stat.ephemeralOwner === "0x0" && action("New child", () => this.create(path)),
       has("a") && action("Permissions", () => editPermissions(path, caller)),
-      path !== "/" && action("Copy", () => copyTree(path).then(goTo)), action("Export", () => exportTree(path)),
-      has("d") && path !== "/" && action("Move", () => copyTree(path, true).then(goTo)),
-      has("d") && path !== "/" && action("Delete", () => deleteTree(path), { class: "danger" }));
+      copies && action("Copy", () => copyTree(path).then(goTo)), action("Export", () => exportTree(path)),
+      has("d") && copies && action("Move", () => copyTree(path, true).then(goTo)),
+      has("d") && path !== "/" && !isRule && action("Delete", () => deleteTree(path), { class: "danger" }));
     fill(this.view, this.heading(), this.summary, this.actions, this.hosts.view, this.content,
       element("h2", {}, "History"), element("div", { class: "past" }, this.transactions, this.past), element("h2", {}, "Permissions"), this.whoCan.show(path, this.acl, caller),
       element("h2", {}, "Rules"), this.ruleTable(), element("h2", {}, "Metadata"), this.metadata);

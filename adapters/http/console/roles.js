@@ -19,9 +19,11 @@ function addRole(caller) {
   });
 }
 
-/** Returns each letter of each grant, and each right, so that two spellings of a role compare as equal. */
-const valuesOf = ({ grants = [], rights = [] }) =>
-  ({ grants: [...new Set([...grants.flatMap(({ path, perms }) => [...perms].map((letter) => `${path}:${letter}`)), ...rights])].sort() });
+/** Returns one grant for each path, and each right, so that two spellings of a role compare as equal. */
+function valuesOf({ grants = [], rights = [] }) {
+  const joined = [...Map.groupBy(grants, (one) => one.path)].map(([path, same]) => `${path}:${[...new Set(same.flatMap((one) => [...one.perms]))].sort().join("")}`);
+  return { grants: [...new Set([...joined, ...rights])].sort() };
+}
 
 /** Sends only the differences, so that the changes of others stay. */
 async function editRole(name, caller) {

@@ -3,8 +3,9 @@
 import * as api from "./api.js";
 import { base64Of, difference, download, readIfExists } from "./data.js";
 import { Dialog } from "./dialog.js";
-import { badge, button, bytes, checkbox, count, element, field, say } from "./dom.js";
+import { badge, button, bytes, checkbox, count, element, field, parentOf, say } from "./dom.js";
 import { verified } from "./drafts.js";
+import { holders, isOfContender } from "./holders.js";
 import { lines } from "./json.js";
 import { deleteKey, isLock, keysAt } from "./keys.js";
 import { inform } from "./notice.js";
@@ -42,15 +43,17 @@ async function survey(path) {
 
 /** Shows the nodes that a delete would remove, and warns of those that clients rely on. */
 async function deletion({ paths, ephemerals, hidden }, { key, keys, more }) {
-  const locks = ephemerals.size > 0 ? (await api.get("locks")).locks : [];
-  const holders = new Set(locks.flatMap((lock) => lock.contenders.filter((one) => one.holds && ephemerals.has(one.node)).map((one) => one.node)));
+  const near = ephemerals.size + hidden > 0 ? await holders(parentOf(paths[0]).slice(0, -1)) : [], byLock = Map.groupBy(near.filter((one) => one.node), (one) => one.path);
+  const held = new Set(paths.filter((path) => byLock.get(parentOf(path))?.some((one) => isOfContender(path, one.node))));
+  for (const one of held) ephemerals.add(one);
   for (const one of keys) if (one.lease) ephemerals.add(one.path);
-  const [holder] = holders, [ephemeral] = ephemerals, lock = keys.find(isLock);
-  const mark = (one) => (ephemerals.has(one) ? [" ", badge("warning", holders.has(one) ? "holds a lock" : "ephemeral")] : "");
+  const [holder] = held, [ephemeral] = ephemerals, lock = keys.find(isLock);
+  const mark = (one) => (ephemerals.has(one) ? [" ", badge("warning", held.has(one) ? "holds a lock" : "ephemeral")] : "");
   return [(key === "" || keys.length > 0) && say("warning", key === "" && "This node holds etcd's keys. ", `Clients of etcd lose ${more ? "at least " : ""}${count(keys.length, "key")}.`,
     lock && ` ${lock.key} belongs to a lock or an election: another client can then win while the holder still works.`),
     ephemeral && say("warning", `Running clients own ${count(ephemerals.size, "ephemeral node")} here, such as ${ephemeral}.`,
-      holder && ` ${holder} holds a lock: another client can then take it while the holder still works.`),
+      holder && ` ${holder} holds a lock: another client can then take it while the holder still works.`,
+      held.has(paths[0]) && " The holder can have further nodes, which keep the lock. To delete them all, click Release in Locks."),
     hidden > 0 && say("warning", `You may not read ${count(hidden, "node")} here. The list lacks what is below, which would be deleted too.`),
     preview(paths, (one) => ephemerals.has(one), (one) => [one, mark(one)], (one) => one)];
 }
@@ -105,8 +108,12 @@ function planAndWrite(dialog, verb, send, isMade = undefined) {
     if (refusal && (refusal.name !== "BadVersion" || !dialog.element.open)) throw refusal;
     const plan = await send({ ...options, dry_run: true }).catch((error) => { throw refusal ?? error; });
     const isGrave = (step) => step.do !== "create", grave = plan.steps.filter(isGrave).length;
+    const moved = verb === "Move" ? plan.steps.filter((step) => step.do === "create").length : 0;
+    for (const step of plan.steps) if (moved > 1 && step.do === "delete") step.note ??= `also the ${count(moved - 1, "node")} below it`;
+    const sum = moved > 0 ? `${count(moved, "node")} to create at the new path, and to delete at the old path`
+      : [`${count(plan.steps.length, "change")} to make`, grave > 0 && `, ${grave.toLocaleString("en")} of them to nodes that exist`];
     shown = plan.problem || plan.steps.length === 0 ? null : plan;
-    dialog.show(shown ? verb : "Preview", say("", `${count(plan.steps.length, "change")} to make`, grave > 0 && `, ${grave.toLocaleString("en")} of them to nodes that exist`),
+    dialog.show(shown ? verb : "Preview", say("", sum),
       (plan.warnings ?? []).map((warning) => say("warning", warning)), plan.problem && say("error", plan.problem.replace("allow_new_readers", "“Allow new readers”")),
       plan.steps.length > 0 && preview(plan.steps, isGrave, stepLine, (step) => isGrave(step) && `${step.do} ${step.path}`));
     if (refusal) throw new Error(`${refusal.message}. This is the new preview.`);

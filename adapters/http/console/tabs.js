@@ -9,7 +9,7 @@ export const tabs = [...document.querySelectorAll("nav a")];
 export const frontendNames = new Poll(async (signal) => (await api.get("frontends", {}, signal)).frontends.map(({ name }) => name), 15);
 
 /** Reports whether a frontend is on, or may be on because the server does not tell the caller. */
-const mayBeOn = (name) => frontendNames.value?.includes(name) ?? frontendNames.error?.status === 403;
+const mayBeOn = (name) => frontendNames.value?.includes(name) ?? Boolean(frontendNames.error?.status === 403 || frontendNames.error?.temporary);
 
 const menu = document.getElementById("menu");
 const showMenu = (open) => { menu.ariaExpanded = String(open); };

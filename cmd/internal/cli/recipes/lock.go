@@ -16,6 +16,7 @@ import (
 
 func lockCommand(env *cli.Env) *cobra.Command {
 	var wait time.Duration
+	var breaks bool
 	h := &holder{runner: runner{env: env}}
 	cmd := &cobra.Command{
 		Use:   "lock PATH [flags] -- COMMAND [ARGUMENT...]",
@@ -25,15 +26,21 @@ func lockCommand(env *cli.Env) *cobra.Command {
 			"The exit status is that of the command, or 75 if the lock was not free in time or no server has answered, 76 if the lock " +
 			"was lost, 127 if the command cannot be started, or 128 and the number of the signal that has ended the command.\n\n" +
 			holderHelp,
-		Example: "  grove lock /locks/backup --wait 0s -- backup.sh /data",
+		Example: "  grove lock /locks/backup --wait 0s -- backup.sh /data\n  grove lock --break /locks/backup/_c_lease-7-lock-0000000000",
 		Args: func(cmd *cobra.Command, args []string) error {
-			if cmd.ArgsLenAtDash() != 1 || len(args) < 2 {
+			if breaks && len(args) != 1 {
+				return errors.New("usage: grove lock --break NODE")
+			}
+			if !breaks && (cmd.ArgsLenAtDash() != 1 || len(args) < 2) {
 				return fmt.Errorf("usage: %s", cmd.UseLine())
 			}
 			return nil
 		},
 		PreRunE: h.checkArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if breaks {
+				return env.Action(breakLock)(cmd, args)
+			}
 			limit := time.Duration(-1)
 			if cmd.Flags().Changed("wait") {
 				limit = wait
@@ -44,6 +51,7 @@ func lockCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "wait at most so long for the lock; 0s: only if it is free; without this flag as long as it takes")
+	cmd.Flags().BoolVar(&breaks, "break", false, "run no command: PATH is a node of a holder, and all nodes of that holder are deleted")
 	h.addFlags(cmd)
 	return cmd
 }
@@ -108,5 +116,12 @@ func describeHolder(ctx context.Context, lock *recipes.Lock) string {
 	if !exists || stat.EphemeralOwner == lock.Client.SessionID() {
 		return ""
 	}
-	return fmt.Sprintf("; the holder is %.200q (session %#x), which asked for it at %s", first.Data, stat.EphemeralOwner, cli.FormatTime(stat.Ctime))
+	who := "a client without a session"
+	if stat.EphemeralOwner != 0 {
+		who = fmt.Sprintf("session %#x", stat.EphemeralOwner)
+	}
+	if len(first.Data) > 0 {
+		who = fmt.Sprintf("%.200q (%s)", first.Data, who)
+	}
+	return fmt.Sprintf("; the holder is %s, which asked for it at %s with the node %s", who, cli.FormatTime(stat.Ctime), first.Node)
 }
