@@ -180,7 +180,7 @@ var patchedBugs = []patchedBug{
 	{
 		"restores-share-id", "core/replica/membership/restored.go",
 		"c.id, c.term = cluster.RandomID(listID(f.list)), f.firstTerm()",
-		"c.term = f.firstTerm(); if !BUG { c.id = cluster.RandomID(listID(f.list)) }",
+		"c.id, c.term = c.backup, f.firstTerm(); if !BUG { c.id = cluster.RandomID(listID(f.list)) }",
 		restoringSeeds, "two restores are one cluster",
 	},
 	{

@@ -134,7 +134,9 @@ func (t *clusterTop) summarize(o *topOptions) {
 	if t.Paths != nil {
 		t.Users = slices.AppendSeq([]topUser{}, maps.Values(users))
 	}
-	slices.SortFunc(t.Users, func(a, b topUser) int { return cmp.Or(cmp.Compare(b.Requests, a.Requests), cmp.Compare(a.User, b.User)) })
+	slices.SortFunc(t.Users, func(a, b topUser) int {
+		return cmp.Or(cmp.Compare(b.Requests, a.Requests), cmp.Compare(a.User, b.User))
+	})
 	slices.SortStableFunc(t.Clients, topOrders[o.sort])
 	t.Active = len(t.Clients)
 	t.Clients, t.Paths, t.Users = t.Clients[:min(o.rows, t.Active)], t.Paths[:min(o.rows, len(t.Paths))], t.Users[:min(o.rows, len(t.Users))]
