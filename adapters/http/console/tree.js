@@ -14,6 +14,7 @@ class Folder {
   constructor(path) {
     Object.assign(this, { path, names: [], stats: new Map(), folders: new Map(), open: false, loading: null, late: new Set() });
     this.unlisted = false; // the user may not list the node, and the names are those on the way to the user's grants
+    this.begun = this.shown = 0; // the numbers of the newest load, and of the load that has given the names
   }
 
   /** Finds the place of a name. */
@@ -85,26 +86,28 @@ export class Tree {
   }
 
   async load(folder) {
-    const names = [], late = [];
+    const names = [], late = [], number = ++folder.begun;
     folder.late.add(late);
     folder.stats.clear();
     try {
       for (let after; ;) {
         const page = await api.get("children", { path: folder.path, limit: pageSize, after });
+        if (number < folder.shown) return; // a later load has ended first, and may have had other permissions
         names.push(...page.children);
         if (after === undefined && folder.names.length === 0) { // the first page is there at once
           folder.names = [...page.children];
           this.changed();
         }
         if (!page.next) {
-          Object.assign(folder, { names, unlisted: false });
+          Object.assign(folder, { names, unlisted: false, shown: number });
           for (const [kind, name] of late) folder.update(kind, name);
           return;
         }
         after = page.next;
       }
     } catch (error) {
-      if (error.name === "NoAuth") Object.assign(folder, { names: this.waysFrom(folder.path), unlisted: true });
+      if (number < folder.shown) return;
+      if (error.name === "NoAuth") Object.assign(folder, { names: this.waysFrom(folder.path), unlisted: true, shown: number });
       if (error.status === 401) folder.names = []; // they belong to the last login
       if (error.name !== "NoAuth" || folder.names.length === 0) folder.open = false;
       if (error.name !== "NoNode" && error.status !== 401) this.fail(error); // the login page tells of that
