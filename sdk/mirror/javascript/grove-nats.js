@@ -37,6 +37,7 @@ const batchSize = 500; // messages of the shared stream
 const noConsumer = 10014; // JetStream's code for a missing consumer
 const checkTime = 5000; // between two checks of a subscription's consumer
 const maxBatch = 1000;
+const heartbeat = 100; // the status of a pull that still waits
 const gapKey = "grove-nats.gap"; // in a consumer's metadata until onGap has succeeded, so that the gap outlasts a crash
 
 export class Refused extends Error {
@@ -286,7 +287,7 @@ async function* followStream(source, copy) {
     /** @type {{ delivered: { consumer_seq: number }, num_pending: number }} */
     const before = await ask(source, `$JS.API.CONSUMER.INFO.${stream}.${name}`); // fails if the consumer's server has died
     const first = next;
-    for await (const message of pull(source.connection, `${stream}.${name}`)) {
+    for await (const message of pull(source, `${stream}.${name}`)) {
       received++;
       if (message.consumerSequence !== received) throw new Error("a message was lost on the way");
       next = message.streamSequence + 1;
@@ -334,18 +335,27 @@ function placeOf(headers) {
 
 /**
  * Yields the messages that a consumer delivers within a second.
- * @param {Connection} connection
+ * A long pull instead waits for a single message until the next check, because NATS replicates each pull. Its heartbeats
+ * show that the member still answers.
+ * @param {Link} link
  * @param {string} consumer STREAM.NAME
  */
-async function* pull(connection, consumer, batch = batchSize) {
-  const request = JSON.stringify({ batch, expires: 1e9 });
+async function* pull({ connection, signal }, consumer, batch = batchSize, long = false) {
+  const request = long ? { batch: 1, expires: checkTime * 1e6, idle_heartbeat: 1e9 } : { batch, expires: 1e9 };
   // The messages keep their subjects, so they need a subscription of their own: noMux.
-  const options = /** @type {const} */ ({ strategy: "count", maxMessages: batch, maxWait: timeout, noMux: true });
+  const options = /** @type {const} */ ({ strategy: "timer", maxWait: long ? checkTime + timeout : timeout, noMux: true });
+  const replies = await connection.requestMany(`$JS.API.CONSUMER.MSG.NEXT.${consumer}`, JSON.stringify(request), options);
   const slow = setTimeout(leaveIfHung, timeout - 1000, connection);
+  const lost = setTimeout(() => /** @type {{ stop?(): void }} */ (replies).stop?.(), timeout); // a QueuedIterator of nats.js
   try {
-    for await (const { reply, headers, data } of await connection.requestMany(`$JS.API.CONSUMER.MSG.NEXT.${consumer}`, request, options)) {
-      if (!reply) return; // a status, which ends the batch
+    let count = 0;
+    for await (const { reply, headers, data } of replies) {
       slow.refresh();
+      lost.refresh();
+      if (!reply) {
+        if (headers?.code === heartbeat && !signal?.aborted) continue;
+        return; // any other status ends the batch
+      }
       // $JS.ACK.[DOMAIN.ACCOUNT.]STREAM.CONSUMER.DELIVERIES.STREAM_SEQUENCE.CONSUMER_SEQUENCE.TIME.PENDING
       const tokens = reply.split(".");
       const at = tokens.length === 9 ? 5 : 7;
@@ -357,9 +367,11 @@ async function* pull(connection, consumer, batch = batchSize) {
         headers: Object.fromEntries(headers?.keys().map((key) => [key, headers.get(key)]) ?? []),
         body: Buffer.from(data),
       };
+      if (++count === request.batch) return;
     }
   } finally {
     clearTimeout(slow);
+    clearTimeout(lost);
   }
 }
 
@@ -387,6 +399,15 @@ function changesIn(root, after, headers, data) {
 /** @type {(path: string, root: string) => boolean} */
 const inside = (path, root) => `${path}/`.startsWith(root.replace(/\/*$/, "/"));
 
+/** @type {(path: string, roots: Set<string>) => boolean} Returns whether a path is at or below any of the roots. */
+function covered(path, roots) {
+  while (path && !roots.has(path)) path = parentOf(path);
+  return path !== "" || roots.has("/");
+}
+
+/** Returns "" for the root and its children. */
+const parentOf = (path = "") => path.slice(0, Math.max(path.lastIndexOf("/"), 0));
+
 /** @type {(headers: Record<string, string>, body: Buffer) => boolean} */
 function hasEnvelope({ "Grove-Zxid": zxid, "Content-Type": contentType = "" }, body) {
   const envelope = `{"zxid":${zxid},`;
@@ -407,18 +428,18 @@ class Subscription {
    * @param {Partial<SubscribeOptions>} options
    */
   constructor(connection, name, paths, { onGap, pool, batch = 0, stream = "GROVE", subject = "grove", signal, warn = console.warn } = {}) {
-    const roots = [...new Set(paths)];
+    const roots = new Set(paths);
     if (typeof onGap !== "function") throw new TypeError("onGap must be a function that reads your nodes again");
     if (!/^[^\s.*>/\\]{1,255}$/.test(name)) {
       throw new RangeError(`the name "${name}" must have 1 to 255 characters, and no space or any of . * > / \\`);
     }
-    if (roots.length === 0 || !roots.every((root) => /^(\/|(\/[^/]+)+)$/.test(root))) {
-      throw new RangeError(`the paths [${roots}] must be absolute paths of nodes, such as /shop`);
+    if (roots.size === 0 || !paths.every((root) => /^(\/|(\/[^/]+)+)$/.test(root))) {
+      throw new RangeError(`the paths [${paths}] must be absolute paths of nodes, such as /shop`);
     }
     if (!Number.isInteger(batch) || batch < 0 || batch > maxBatch) throw new RangeError(`batch must be at most ${maxBatch}, and not negative`);
-    const filters = ["gap", "skipped", roots.includes("/") ? "*.>" : "*.%long.*"];
+    const filters = ["gap", "skipped", roots.has("/") ? "*.>" : "*.%long.*"];
     for (const root of roots) {
-      if (root === "/" || roots.some((other) => other !== root && inside(root, other))) continue; // NATS refuses filters that overlap
+      if (covered(parentOf(root), roots)) continue; // NATS refuses filters that overlap
       const tokens = root.replace(/[^\w/=:@+~!,-]/gu, (c) => Buffer.from(c).toString("hex").toUpperCase().replace(/../g, "%$&"));
       filters.push(`*${tokens.replaceAll("/", ".")}`, `*${tokens.replaceAll("/", ".")}.>`);
     }
@@ -437,13 +458,16 @@ class Subscription {
   async *[Symbol.asyncIterator]() {
     const { name, onGap, warn } = this.options;
     let handled = new Set(); // the last messages, which come again if an acknowledgement is lost
+    let idle = false; // the last pull has waited, and got no message
     for (let reported = "", due = 0; ; ) {
       const began = performance.now();
+      const long = idle && began >= due;
+      idle = false;
       let [gap, pending, messages] = ["", 0, /** @type {Pulled[]} */ ([])];
       try {
         this.link.signal?.throwIfAborted();
         if (began >= due) [{ gap, pending }, due] = [await this.declare(reported), began + checkTime];
-        if (!gap) messages = await this.fetch(pending);
+        if (!gap) messages = await this.fetch(this.options.pool ? 0 : pending, long);
       } catch (error) {
         await throwIfFinal(this.link, error);
         warn(`the subscription ${name} is trying again: ${error}`);
@@ -454,12 +478,15 @@ class Subscription {
       if (gap) {
         await onGap();
         [reported, due] = [gap, 0];
+        handled.clear(); // a new consumer repeats older changes, so it must also repeat the last
       } else if (messages.length > 0) {
         yield* this.deliver(messages, handled);
         handled = new Set(messages.map(({ identity }) => identity));
       } else if (performance.now() < began + pollTime) {
         due = 0; // the consumer may be gone
         await sleep(pollTime);
+      } else {
+        idle = true;
       }
     }
   }
@@ -494,12 +521,12 @@ class Subscription {
     return { gap, pending };
   }
 
-  /** Returns the messages that arrive within a second. Outside a pool, no earlier message is unacknowledged. */
-  async fetch(pending = 0) {
+  /** Returns the messages of a pull. Outside a pool, no earlier message is unacknowledged. */
+  async fetch(pending = 0, long = false) {
     const { name, pool, batch, stream } = this.options;
-    const count = Math.max(batch, 1, pool ? 0 : pending);
+    const count = Math.max(batch, 1, pending);
     const messages = [];
-    for await (const message of pull(this.link.connection, `${stream}.${name}`, count)) messages.push(message);
+    for await (const message of pull(this.link, `${stream}.${name}`, count, long && pending <= 1)) messages.push(message);
     const ordered = messages.length > 0 && count > 1 && !pool;
     // A message that the handler does not get may be meant for a process that has changed the paths.
     if (ordered || messages.some((message) => typeof this.read(message) !== "object")) {
@@ -552,7 +579,7 @@ class Subscription {
     if ("Grove-Snapshot" in headers) return; // it follows a gap
     if (kind === "skipped" || "Grove-Path-Truncated" in headers) return "gap";
     if (kind !== "created" && kind !== "changed" && kind !== "deleted" && kind !== "acl") return;
-    if (!roots.some((root) => inside(path, root))) return;
+    if (!covered(path, roots)) return;
     if (hasEnvelope(headers, body)) throw new Refused("a message has more than the data: set nats.body to raw");
     if ("Grove-Truncated" in headers) return "gap";
     return { kind, path, data: body, zxid: placeOf(headers).zxid, id, withheld: "Grove-Withheld" in headers };

@@ -33,7 +33,7 @@ export interface Connection {
   requestMany(
     subject: string,
     body: string,
-    options: { strategy: "count"; maxMessages: number; maxWait: number; noMux: boolean },
+    options: { strategy: "timer"; maxWait: number; noMux: boolean },
   ): Promise<AsyncIterable<Message>>;
   publish(subject: string, body: string): void;
   flush(): Promise<void>;
@@ -46,7 +46,7 @@ export interface Connection {
 export interface Message {
   data: Uint8Array;
   reply?: string | undefined;
-  headers?: { keys(): string[]; get(name: string): string } | undefined;
+  headers?: { code: number; keys(): string[]; get(name: string): string } | undefined;
 }
 
 /** The server refuses the login or a request. Drop the copy then. */

@@ -20,6 +20,7 @@ import (
 const (
 	checkTime = 5 * time.Second // between two checks of a subscription's consumer
 	ackWait   = 5 * time.Second
+	heartbeat = "100"            // the status of a pull that still waits
 	gapKey    = "grove-nats.gap" // in a consumer's metadata until OnGap has succeeded, so that the gap outlasts a crash
 )
 
@@ -43,18 +44,31 @@ func (s *subscription) ask(ctx context.Context, verb string, request map[string]
 	return ask[consumerInfo](ctx, s.conn, "$JS.API.CONSUMER."+verb+"."+s.Stream+"."+s.name, request)
 }
 
-func (s *subscription) filters() []string {
-	filters := []string{s.Subject + ".gap", s.Subject + ".skipped", s.Subject + ".*.%long.*"}
-	for i, root := range s.roots {
-		if root == "/" {
-			filters[2] = s.Subject + ".*.>"
-		} else if !slices.ContainsFunc(s.roots[:i], func(other string) bool { return sdk.Below(root, other) }) { // NATS refuses an overlap
+// setPaths sets the roots and the filters.
+func (s *subscription) setPaths(paths []string) {
+	s.roots = make(map[string]bool, len(paths))
+	for _, path := range paths {
+		s.roots[path] = true
+	}
+	s.filters = []string{s.Subject + ".gap", s.Subject + ".skipped", s.Subject + ".*.%long.*"}
+	for root := range s.roots {
+		if parent, _ := sdk.SplitPath(root); root == "/" {
+			s.filters[2] = s.Subject + ".*.>"
+		} else if !s.covers(parent) { // NATS refuses an overlap
 			root = escaped.ReplaceAllStringFunc(root, func(c string) string { return strings.ReplaceAll(fmt.Sprintf(" % X", c), " ", "%") })
 			node := s.Subject + ".*" + strings.ReplaceAll(root, "/", ".")
-			filters = append(filters, node, node+".>")
+			s.filters = append(s.filters, node, node+".>")
 		}
 	}
-	return slices.Sorted(slices.Values(filters))
+	slices.Sort(s.filters)
+}
+
+// covers reports whether a path is at or below a root.
+func (s *subscription) covers(path string) bool {
+	for path != "" && !s.roots[path] {
+		path, _ = sdk.SplitPath(path)
+	}
+	return path != ""
 }
 
 // declare creates or updates the consumer. It returns the ID of a gap that OnGap has not seen, and the unacknowledged count.
@@ -63,7 +77,7 @@ func (s *subscription) declare(ctx context.Context) (gap string, pending int, er
 	if err != nil {
 		return "", 0, err
 	}
-	c, action, filters, limit := cmp.Or(info.Config, &jetstream.ConsumerConfig{}), "update", s.filters(), s.Batch
+	c, action, filters, limit := cmp.Or(info.Config, &jetstream.ConsumerConfig{}), "update", s.filters, s.Batch
 	if c.AckPolicy != jetstream.AckExplicitPolicy || c.DeliverSubject != "" {
 		return "", 0, fmt.Errorf("%s is not a pull consumer with the ack policy explicit: remove it, or use another name: %w", s.name, sdk.CodeBadArguments)
 	}
@@ -94,10 +108,9 @@ func (s *subscription) declare(ctx context.Context) (gap string, pending int, er
 	return gap, info.Pending, err
 }
 
-// next returns the ID of a gap, or the messages that arrive within a second. Outside a pool, no earlier message is
-// unacknowledged.
+// next returns the ID of a gap, or the messages of a pull. Outside a pool, no earlier message is unacknowledged.
 func (s *subscription) next(ctx context.Context) (gap string, messages []*nats.Msg, err error) {
-	count := s.Batch
+	count, long := s.Batch, false
 	if !time.Now().Before(s.due) {
 		var pending int
 		if gap, pending, err = s.declare(ctx); gap != "" || err != nil {
@@ -107,13 +120,14 @@ func (s *subscription) next(ctx context.Context) (gap string, messages []*nats.M
 		if !s.Pool {
 			count = max(count, pending)
 		}
+		long = s.idle && (s.Pool || pending <= 1)
 	}
-	if messages, err = s.pull(ctx, count); err != nil {
+	if messages, err = s.pull(ctx, count, long); err != nil {
 		return "", nil, explain(s.conn, err)
 	}
 	if ordered := len(messages) > 0 && count > 1 && !s.Pool; ordered || slices.ContainsFunc(messages, s.bypassesHandler) {
 		info, err := s.ask(ctx, "INFO", map[string]any{})
-		if err == nil && (info.Config == nil || !slices.Equal(info.Config.FilterSubjects, s.filters())) {
+		if err == nil && (info.Config == nil || !slices.Equal(info.Config.FilterSubjects, s.filters)) {
 			err = errors.New("the consumer has changed")
 		}
 		if err != nil || ordered && info.Pending != len(messages) {
@@ -131,20 +145,26 @@ func (s *subscription) bypassesHandler(msg *nats.Msg) bool {
 	return gap || change.Kind == 0
 }
 
-func (s *subscription) pull(ctx context.Context, count int) (messages []*nats.Msg, err error) {
+// pull returns up to count messages that arrive within a second. A long pull instead waits for a single message until the
+// next check, because NATS replicates each pull. Its heartbeats show that the member still answers.
+func (s *subscription) pull(ctx context.Context, count int, long bool) (messages []*nats.Msg, err error) {
 	inbox, err := s.conn.SubscribeSync(s.conn.NewInbox())
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = inbox.Unsubscribe() }() // it fails only if the connection is closed
 	request := fmt.Appendf(nil, `{"batch":%d,"expires":%d}`, count, batchTime)
+	if long {
+		count, request = 1, fmt.Appendf(nil, `{"batch":1,"expires":%d,"idle_heartbeat":%d}`, checkTime, time.Second)
+	}
 	err = s.conn.PublishRequest("$JS.API.CONSUMER.MSG.NEXT."+s.Stream+"."+s.name, inbox.Subject, request)
 	for err == nil && len(messages) < count {
 		var msg *nats.Msg
-		if msg, err = within(ctx, inbox.NextMsgWithContext); err != nil || msg.Reply == "" { // a status ends the batch
+		if msg, err = within(ctx, inbox.NextMsgWithContext); err == nil && msg.Reply != "" {
+			messages = append(messages, msg)
+		} else if err == nil && msg.Header.Get("Status") != heartbeat { // any other status ends the batch
 			break
 		}
-		messages = append(messages, msg)
 	}
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		leaveIfHung(s.conn)

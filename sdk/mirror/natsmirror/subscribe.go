@@ -48,7 +48,7 @@ type Options struct {
 func Subscribe[T StreamChange | []StreamChange](
 	ctx context.Context, conn *nats.Conn, name string, paths []string, options Options, handle func(T) error,
 ) error {
-	s := &subscription{Options: options, conn: conn, name: name, roots: slices.Compact(slices.Sorted(slices.Values(paths)))}
+	s := &subscription{Options: options, conn: conn, name: name}
 	s.Stream, s.Subject = cmp.Or(s.Stream, "GROVE"), cmp.Or(s.Subject, "grove")
 	many, takesSlices := any(handle).(func([]StreamChange) error)
 	s.handle = many
@@ -66,6 +66,7 @@ func Subscribe[T StreamChange | []StreamChange](
 		return fmt.Errorf("a batch has at most %d changes, and needs a handler that takes a slice: %w", maxBatch, sdk.CodeBadArguments)
 	}
 	s.Batch = max(s.Batch, 1)
+	s.setPaths(paths)
 	defer func() { _ = conn.FlushTimeout(timeout) }() // without the last acknowledgement, the change comes again
 	return s.run(ctx)
 }
@@ -73,12 +74,14 @@ func Subscribe[T StreamChange | []StreamChange](
 // subscription is a running call of Subscribe.
 type subscription struct {
 	Options
-	conn   *nats.Conn
-	name   string
-	roots  []string
-	handle func([]StreamChange) error
+	conn    *nats.Conn
+	name    string
+	roots   map[string]bool
+	filters []string // of the consumer, sorted
+	handle  func([]StreamChange) error
 
 	due      time.Time         // the next check of the consumer
+	idle     bool              // the last pull has waited, and got no message
 	declared bool              // the consumer has had the paths of this subscription
 	reported string            // the ID of the last gap in the consumer's metadata that OnGap has seen
 	handled  map[identity]bool // the last messages, which come again if an acknowledgement is lost
@@ -88,6 +91,7 @@ func (s *subscription) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		began := time.Now()
 		gap, messages, err := s.next(ctx)
+		s.idle = gap == "" && len(messages) == 0 && err == nil && time.Since(began) >= pollTime
 		switch {
 		case ctx.Err() != nil:
 		case errors.Is(err, sdk.CodeBadArguments) || errors.Is(err, sdk.CodeAuthFailed):
@@ -100,12 +104,12 @@ func (s *subscription) run(ctx context.Context) error {
 			if err := s.OnGap(); err != nil {
 				return err
 			}
-			s.reported, s.due = gap, began
+			s.reported, s.due, s.handled = gap, began, nil // a new consumer repeats older changes, so it must also repeat the last
 		case len(messages) > 0:
 			if err := s.deliver(ctx, messages); err != nil {
 				return err
 			}
-		case time.Since(began) < pollTime: // the consumer may be gone
+		case !s.idle: // the consumer may be gone
 			await(ctx, time.After(pollTime))
 			s.due = began
 		}
@@ -178,7 +182,7 @@ func (s *subscription) read(msg *nats.Msg) (change StreamChange, gap bool, err e
 		return change, false, nil
 	case word == "skipped" || get("Grove-Path-Truncated") != "":
 		return change, true, nil
-	case !slices.ContainsFunc(s.roots, func(root string) bool { return sdk.Below(path, root) }):
+	case !s.covers(path):
 		return change, false, nil
 	case hasEnvelope(msg.Header, msg.Data, zxid):
 		return change, false, errEnvelope

@@ -35,7 +35,8 @@ func TestSubscribeNamesABadArgument(t *testing.T) {
 // A message is written as its kind, path and further headers.
 func TestAGapKeepsItsPlaceInABatch(t *testing.T) {
 	var calls []string
-	s := &subscription{name: "printer", roots: []string{"/shop"}}
+	s := &subscription{name: "printer"}
+	s.setPaths([]string{"/shop"})
 	s.OnGap = func() error { calls = append(calls, "gap"); return nil }
 	s.handle = func(changes []StreamChange) error {
 		call := ""
@@ -65,5 +66,22 @@ func TestAGapKeepsItsPlaceInABatch(t *testing.T) {
 	want := []string{"(created /shop/a b)(acl /shop)", "gap", "(deleted /shop/c)", "gap", "(changed /shop/d)", "gap"}
 	if err != nil || !slices.Equal(calls, want) {
 		t.Errorf("got %q and %v, want %q", calls, err, want)
+	}
+}
+
+func TestPathsInsideOtherPathsGetNoFilter(t *testing.T) {
+	s := &subscription{Options: Options{Subject: "g"}}
+	s.setPaths([]string{"/a/b/c", "/a b", "/a", "/a"})
+	if want := "[g.*.%long.* g.*.a g.*.a%20b g.*.a%20b.> g.*.a.> g.gap g.skipped]"; fmt.Sprint(s.filters) != want {
+		t.Errorf("got %v, want %s", s.filters, want)
+	}
+	for path, want := range map[string]bool{"/a": true, "/a/x/y": true, "/a b/x": true, "/ab": false, "/": false, "": false} {
+		if s.covers(path) != want {
+			t.Errorf("the paths cover %q: want %v", path, want)
+		}
+	}
+	s.setPaths([]string{"/a", "/"})
+	if want := "[g.*.> g.gap g.skipped]"; fmt.Sprint(s.filters) != want || !s.covers("/") || !s.covers("/b/c") {
+		t.Errorf("got %v, want %s and all paths", s.filters, want)
 	}
 }

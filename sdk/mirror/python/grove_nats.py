@@ -35,6 +35,7 @@ NO_MESSAGE = 10037  # JetStream's code if no message matches, which is a valid a
 NO_CONSUMER = 10014  # JetStream's code for a missing consumer
 CHECK_TIME = 5  # seconds between two checks of a subscription's consumer
 MAX_BATCH = 1000
+HEARTBEAT = "100"  # the status of a pull that still waits
 GAP_KEY = "grove-nats.gap"  # in a consumer's metadata until on_gap has succeeded, so that the gap outlasts a crash
 _pings: dict[Any, asyncio.Task[None]] = {}  # the running _leave_if_hung of each connection
 
@@ -357,6 +358,13 @@ def _inside(path: str, root: str) -> bool:
     return f"{path}/".startswith(root.rstrip("/") + "/")
 
 
+def _covered(path: str, roots: set[str]) -> bool:
+    """Return whether a path is at or below any of the roots."""
+    while path and path not in roots:
+        path = path.rpartition("/")[0]
+    return bool(path) or "/" in roots
+
+
 def _has_envelope(headers: Mapping[str, str], body: bytes, zxid: int) -> bool:
     return headers.get("Content-Type", "").startswith("application/cloudevents") or body.startswith(b'{"zxid":%d,' % zxid)
 
@@ -380,18 +388,18 @@ def subscribe(
     With pool, all subscriptions of this name share the changes, in any order. With batch, the loop gets lists of up to so
     many changes. stream and subject are the server's keys nats.stream and nats.subject. A revoked login raises Refused.
     """
-    roots = sorted({paths} if isinstance(paths, str) else set(paths))
+    roots = {paths} if isinstance(paths, str) else set(paths)
     if not callable(on_gap):
         raise TypeError("on_gap must be a function that reads your nodes again")
     if not re.fullmatch(r"[^\s.*>/\\]{1,255}", name):
         raise ValueError(f"the name {name!r} must have 1 to 255 characters, and no space or any of . * > / \\")
     if not roots or not all(re.fullmatch(r"/|(/[^/]+)+", root) for root in roots):
-        raise ValueError(f"the paths {roots} must be absolute paths of nodes, such as /shop")
+        raise ValueError(f"the paths {sorted(roots)} must be absolute paths of nodes, such as /shop")
     if not 0 <= batch <= MAX_BATCH:
         raise ValueError(f"batch must be at most {MAX_BATCH}, and not negative")
     filters = ["gap", "skipped", "*.>" if "/" in roots else "*.%long.*"]
     for root in roots:
-        if root != "/" and sum(_inside(root, other) for other in roots) == 1:  # NATS refuses filters that overlap
+        if not _covered(root.rpartition("/")[0], roots):  # NATS refuses filters that overlap
             tokens = quote(root, safe="/=:@+!,").replace(".", "%2E").replace("/", ".")
             filters += [f"*{tokens}", f"*{tokens}.>"]
     config = {
@@ -411,7 +419,7 @@ class _Subscription:
 
     connection: Any
     name: str
-    roots: list[str]
+    roots: set[str]
     on_gap: Callable[[], object]
     pool: bool
     batch: int
@@ -421,14 +429,15 @@ class _Subscription:
 
     async def __aiter__(self) -> AsyncGenerator[Any, None]:
         handled: set[tuple[int, str]] = set()  # the last messages, which come again if an acknowledgement is lost
-        reported, due = "", 0.0
+        reported, due, idle = "", 0.0, False  # idle: the last pull has waited, and got no message
         while True:
             try:
                 began, gap, pending = time.monotonic(), "", 0
+                long, idle = idle and began >= due, False
                 if began >= due:
                     gap, pending = await self.declare(reported)
                     due = began + CHECK_TIME
-                messages = [] if gap else await self.fetch(pending)
+                messages = [] if gap else await self.fetch(0 if self.pool else pending, long)
             except (_Outdated, TimeoutError, nats.errors.Error) as error:
                 await _recover(self.connection, f"the subscription {self.name} is trying again", error)
                 due = 0
@@ -436,10 +445,12 @@ class _Subscription:
             if gap:
                 await self.report_gap()
                 reported, due = gap, 0
+                handled.clear()  # a new consumer repeats older changes, so it must also repeat the last
             elif not messages:
                 if (rest := began + POLL_TIME - time.monotonic()) > 0:  # the consumer may be gone
                     due = 0
                     await asyncio.sleep(rest)
+                idle = rest <= 0
             else:
                 working = asyncio.create_task(self.report_progress(messages))
                 try:
@@ -477,17 +488,27 @@ class _Subscription:
         self.declared = True
         return gap, info.get("num_ack_pending", 0)
 
-    async def fetch(self, pending: int) -> list[Any]:
-        """Return the messages that arrive within a second. Outside a pool, no earlier message is unacknowledged."""
-        connection, count, messages = self.connection, max(self.batch, 1, 0 if self.pool else pending), []
+    async def fetch(self, pending: int, long: bool) -> list[Any]:
+        """Return the messages that arrive within a second. Outside a pool, no earlier message is unacknowledged.
+
+        A long pull instead waits for a single message until the next check, because NATS replicates each pull. Its heartbeats
+        show that the member still answers.
+        """
+        connection, count = self.connection, max(self.batch, 1, pending)
+        messages: list[Any] = []
+        request = {"batch": count, "expires": 10**9}
+        if long and pending <= 1:
+            request = {"batch": 1, "expires": CHECK_TIME * 10**9, "idle_heartbeat": 10**9}
         inbox = await _watched(connection, connection.subscribe(connection.new_inbox()))
         try:
-            subject, request = f"$JS.API.CONSUMER.MSG.NEXT.{self.stream}.{self.name}", {"batch": count, "expires": 10**9}
+            subject = f"$JS.API.CONSUMER.MSG.NEXT.{self.stream}.{self.name}"
             await _watched(connection, connection.publish(subject, json.dumps(request).encode(), inbox.subject))
-            for _ in range(count):
-                if not (message := await _watched(connection, inbox.next_msg(TIMEOUT))).reply:  # a status ends the batch
+            while len(messages) < request["batch"]:
+                message = await _watched(connection, inbox.next_msg(TIMEOUT))
+                if message.reply:
+                    messages.append(message)
+                elif (message.headers or {}).get("Status") != HEARTBEAT:  # any other status ends the batch
                     break
-                messages.append(message)
         finally:
             with contextlib.suppress(nats.errors.Error):
                 await _watched(connection, inbox.unsubscribe())
@@ -511,7 +532,7 @@ class _Subscription:
             return None
         if kind == "skipped" or "Grove-Path-Truncated" in headers:
             return "gap"
-        if kind not in ("created", "changed", "deleted", "acl") or not any(_inside(path, root) for root in self.roots):
+        if kind not in ("created", "changed", "deleted", "acl") or not _covered(path, self.roots):
             return None
         if _has_envelope(headers, message.data, zxid):
             raise Refused("a message has more than the data: set nats.body to raw")
