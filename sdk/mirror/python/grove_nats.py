@@ -491,8 +491,8 @@ class _Subscription:
     async def fetch(self, pending: int, long: bool) -> list[Any]:
         """Return the messages that arrive within a second. Outside a pool, no earlier message is unacknowledged.
 
-        A long pull instead waits for a single message until the next check, because NATS replicates each pull. Its heartbeats
-        show that the member still answers.
+        A long pull instead waits for a single message until the next check, because NATS replicates each pull.
+        Its heartbeats show that the member still answers.
         """
         connection, count = self.connection, max(self.batch, 1, pending)
         messages: list[Any] = []
