@@ -259,12 +259,12 @@ func (c *sessionCore) Prepare(who []sdk.Identity, op *sdk.Op) {
 	c.lock.RLock()
 	tr := c.state.Tree // restoring a snapshot replaces it
 	_, acl, _, _ := tr.Get(op.Path)
-	ready := tr.Ready(op.Path) || !c.state.Accounts.Permits(acl, who, cmp.Or(op.Path, "/"), sdk.PermRead)
+	ready := tr.Ready(op) || !c.state.Accounts.Permits(acl, who, cmp.Or(op.Path, "/"), sdk.PermRead)
 	c.lock.RUnlock()
 	if !ready {
 		c.listing.Lock()
 		defer c.listing.Unlock()
-		tr.Prepare(op.Path, c.lock, c.lock.RLocker())
+		tr.Prepare(op, c.lock, c.lock.RLocker())
 	}
 }
 

@@ -142,6 +142,9 @@ func TestRangesHoldForTheNodesOfTheirKeys(t *testing.T) {
 				t.Fatalf("%s does not lead to a key of %q", path, spans)
 			}
 			most, _ := loaded.Rights(who, path)
+			if parent, _ := sdk.SplitPath(path); most == 0 && !s.table.Filters(who, parent) || s.table.Filters(super, parent) {
+				t.Fatalf("a list of %s shows %q despite %q, or is filtered for a superuser", parent, key, spans)
+			}
 			if got := fmt.Sprint(most != 0, s.table.AllRights(who).At(path) != 0); got != fmt.Sprint(want, want) {
 				t.Fatalf("%q with %q and the limit %s: got %s", key, spans, limit, got)
 			}

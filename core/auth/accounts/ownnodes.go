@@ -72,8 +72,16 @@ func IsFolder(path string) bool {
 }
 
 // Filters implements tree.Roles.
-func (t *Table) Filters(path string) bool {
-	return t.Changes > 0 && (IsFolder(path) || path == authorsRoot || sdk.Below(path, quotasRoot) || t.hasRanges(path))
+func (t *Table) Filters(who []sdk.Identity, path string) bool {
+	return t.Changes > 0 && (IsFolder(path) || path == authorsRoot || sdk.Below(path, quotasRoot) ||
+		t.hasRanges(path) && !t.readsAllBelow(who, path))
+}
+
+// readsAllBelow reports whether roles let a client read all nodes below a path, whatever its ranges of keys are. It is false
+// where Grove's own nodes may be.
+func (t *Table) readsAllBelow(who []sdk.Identity, path string) bool {
+	return path != "/" && !sdk.Below(path, sdk.GroveRoot) && !sdk.Below(path, sdk.ZooKeeperRoot) &&
+		t.holdsBelow(who, path, sdk.PermRead) && len(t.Closed(who, path, sdk.PermRead)) == 0
 }
 
 // childOf returns the name of the child of root that is on the way to a path below root, or "" for root itself.

@@ -1,19 +1,27 @@
 package tree
 
 import (
+	"iter"
 	"slices"
 	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // list is the names of a node's children in ascending order, made when somebody asks for them. Children that come and go
 // afterwards are noted beside it, and the next who asks gets a new list made of both: that is a copy, where to gather and
-// sort all of them again takes ten times as long.
+// sort all of them again takes ten times as long. A reader of a page gets a list in parts, and copies only the parts that
+// have changed.
 type list struct {
-	names   []string // never changed
-	spent   int      // names that have left since all of them were copied into one piece of memory
+	names   []string   // never changed; nil if the list is in parts
+	parts   [][]string // never changed, and none is empty; nil if the list is in one slice
+	spent   int        // names that have left since all of them were copied into one piece of memory
 	changes []arrival
 	pending bool // the names are being gathered: only the changes are there
 }
+
+// partSize is the number of names to which a list is cut. A part is cut again when it has twice as many.
+const partSize = 256
 
 // arrival is a child that has come, or gone.
 type arrival struct {
@@ -24,44 +32,136 @@ type arrival struct {
 // missing reports whether there are no names.
 func (l *list) missing() bool { return l == nil || l.pending }
 
-// note takes down a change; ok is false when there are so many that a new list is no dearer.
-func (l *list) note(name string, gone bool) (ok bool) {
-	l.changes = append(l.changes, arrival{name, gone})
-	return l.pending || len(l.changes) <= 16+len(l.names)/4
+// serves reports whether the list is up to date, and has the form that a reader of a page or of all names needs.
+func (l *list) serves(paged bool) bool {
+	return !l.missing() && len(l.changes) == 0 && (paged || l.parts == nil)
 }
 
-// merge makes a list, with room for so many names, of what has become of the children with some of the changes, the
-// earliest. It may be done while more of them are noted.
-func (l *list) merge(changes []arrival, room int64) *list {
-	changes = slices.Clone(changes)
-	slices.SortStableFunc(changes, func(a, b arrival) int { return strings.Compare(a.name, b.name) })
-	merged := &list{names: make([]string, 0, room), spent: l.spent}
-	rest := l.names
-	for i, c := range changes {
-		if i+1 < len(changes) && changes[i+1].name == c.name {
-			continue // the last word counts
-		}
-		at, found := slices.BinarySearch(rest, c.name)
-		merged.names = append(merged.names, rest[:at]...)
-		if found {
-			at++
-			merged.spent++
-		}
-		if rest = rest[at:]; !c.gone {
-			merged.names = append(merged.names, strings.Clone(c.name))
-		}
+// note takes down a change; ok is false when there are so many that a new list is no dearer.
+func (l *list) note(name string, gone bool, children int) (ok bool) {
+	l.changes = append(l.changes, arrival{name, gone})
+	return l.pending || len(l.changes) <= 16+children/4
+}
+
+// merge makes a list of what has become of the children with some of the changes, the earliest. It may be done while more
+// of them are noted. A list in one slice gets room for so many names.
+func (l *list) merge(changes []arrival, room int64, paged bool) *list {
+	merged, count := &list{spent: l.spent}, 0
+	parts := l.split()
+	if paged {
+		merged.parts = make([][]string, 0, len(parts)+1)
+	} else {
+		merged.names = make([]string, 0, room)
 	}
-	merged.names = append(merged.names, rest...)
-	if merged.spent > 64+len(merged.names) {
+	changes = latest(changes)
+	for i, part := range parts {
+		own := 0 // the changes before the next part
+		for own < len(changes) && (i+1 == len(parts) || changes[own].name < parts[i+1][0]) {
+			own++
+		}
+		if paged {
+			count += merged.addPart(part, changes[:own])
+		} else {
+			merged.names = merged.appendChanged(merged.names, part, changes[:own])
+		}
+		changes = changes[own:]
+	}
+	if merged.spent > 64+count+len(merged.names) {
+		if paged {
+			return merged.merge(nil, int64(count), false)
+		}
 		merged.names, merged.spent = owned(merged.names), 0
 	}
 	return merged
 }
 
+// latest returns the last change of each name, in the order of the names.
+func latest(changes []arrival) []arrival {
+	changes = slices.Clone(changes)
+	slices.Reverse(changes)
+	slices.SortStableFunc(changes, func(a, b arrival) int { return strings.Compare(a.name, b.name) })
+	return slices.CompactFunc(changes, func(a, b arrival) bool { return a.name == b.name })
+}
+
+// split returns the names in at least one part. Only the part of an empty list is empty.
+func (l *list) split() [][]string {
+	switch {
+	case len(l.parts) > 0:
+		return l.parts
+	case len(l.names) > partSize:
+		return slices.Collect(slices.Chunk(l.names, partSize))
+	}
+	return [][]string{l.names}
+}
+
+// addPart appends a part with its changes to a list that nobody else has yet, and returns the number of its names.
+func (l *list) addPart(part []string, changes []arrival) int {
+	if len(changes) > 0 {
+		part = l.appendChanged(make([]string, 0, len(part)+len(changes)), part, changes)
+	}
+	if len(part) >= 2*partSize {
+		l.parts = slices.AppendSeq(l.parts, slices.Chunk(part, partSize))
+	} else if len(part) > 0 {
+		l.parts = append(l.parts, part)
+	}
+	return len(part)
+}
+
+// appendChanged appends names with their latest changes to dst, and counts the names that leave as spent.
+func (l *list) appendChanged(dst, names []string, changes []arrival) []string {
+	for _, c := range changes {
+		at, found := slices.BinarySearch(names, c.name)
+		dst = append(dst, names[:at]...)
+		if found {
+			at++
+			l.spent++
+		}
+		if names = names[at:]; !c.gone {
+			dst = append(dst, strings.Clone(c.name))
+		}
+	}
+	return append(dst, names...)
+}
+
+// after returns the names that follow a name, and their number. It ignores the changes.
+func (l *list) after(name string) (names iter.Seq[string], count int) {
+	parts := l.parts
+	if parts == nil {
+		parts = [][]string{l.names}
+	}
+	skipped, _ := slices.BinarySearchFunc(parts, name, func(part []string, name string) int {
+		if len(part) == 0 || part[len(part)-1] <= name {
+			return -1
+		}
+		return 1
+	})
+	if parts = parts[skipped:]; len(parts) == 0 {
+		return slices.Values([]string{}), 0
+	}
+	first, found := slices.BinarySearch(parts[0], name)
+	if found {
+		first++
+	}
+	for _, part := range parts {
+		count += len(part)
+	}
+	return func(yield func(string) bool) {
+		from := first
+		for _, part := range parts {
+			for _, name := range part[from:] {
+				if !yield(name) {
+					return
+				}
+			}
+			from = 0
+		}
+	}, count - first
+}
+
 // fewChanges are as many as are cheaper to patch in than to merge.
 const fewChanges = 16
 
-// patch brings a few changes into a list that nobody else has yet, without copying it.
+// patch brings a few changes into a list in one slice that nobody else has yet, without copying it.
 func (l *list) patch(changes []arrival) {
 	for _, c := range changes {
 		at, found := slices.BinarySearch(l.names, c.name)
@@ -103,22 +203,21 @@ func (t *nodeTable) order(f *family) *list {
 // longList is how many children are so many that their names are not gathered, sorted or copied in one go while others wait.
 const longList = 4096
 
-// Ready reports whether a read of the children at path takes little time: there are not many, or their names are at hand.
-func (t *Tree) Ready(path string) bool {
-	f := t.nodes.crowd(t.nodes.find(path))
+// Ready reports whether a read of children takes little time: there are not many, or their names are at hand.
+func (t *Tree) Ready(op *sdk.Op) bool {
+	f := t.nodes.crowd(t.nodes.find(op.Path))
 	if f == nil || f.listed > maxListed { // such a read is refused
 		return true
 	}
-	held := f.sorted.Load()
-	return !held.missing() && len(held.changes) == 0
+	return f.sorted.Load().serves(op.Kind == sdk.OpListChildren)
 }
 
-// Prepare makes the names of the children at path ready for reads to come, without keeping anyone waiting for long: it
+// Prepare makes the names of the children ready for a read to come, without keeping anyone waiting for long: it
 // takes the locks for one short stretch after the other. Alone is held by who needs the tree for himself, shared by
 // readers. What changes meanwhile is brought in too, but twice at most: where children never rest the reader does the rest.
 // One call at a time, please: who comes second finds nothing to do.
-func (t *Tree) Prepare(path string, alone, shared Locker) {
-	l := lister{&t.nodes, t.Capture, path, alone, shared}
+func (t *Tree) Prepare(op *sdk.Op, alone, shared Locker) {
+	l := lister{&t.nodes, t.Capture, op.Path, op.Kind == sdk.OpListChildren, alone, shared}
 	var f *family
 	if locked(shared, func() { f = l.unlisted() }); f != nil {
 		l.compile()
@@ -131,6 +230,7 @@ type lister struct {
 	nodes         *nodeTable
 	capture       func() *Image
 	path          string
+	paged         bool // the reader needs only a page
 	alone, shared Locker
 }
 
@@ -171,17 +271,19 @@ func (l lister) update() {
 	u := renewal{}
 	room := int64(fewChanges)
 	locked(l.shared, func() {
-		if u.family = l.nodes.crowd(l.nodes.find(l.path)); u.family != nil && !u.family.sorted.Load().missing() {
-			u.held = u.family.sorted.Load()
-			u.changes, room = u.held.changes, room+int64(u.family.children)
+		if u.family = l.nodes.crowd(l.nodes.find(l.path)); u.family == nil {
+			return
+		}
+		if held := u.family.sorted.Load(); !held.missing() && !held.serves(l.paged) {
+			u.held, u.changes, room = held, held.changes, room+int64(u.family.children)
 		}
 	})
-	if len(u.changes) == 0 {
+	if u.held == nil {
 		return
 	}
-	u.list = u.held.merge(u.changes, room)
+	u.list = u.held.merge(u.changes, room, l.paged)
 	for patches := maxPatches; ; patches-- {
-		rest := u.publish(l.shared, patches > 0)
+		rest := u.publish(l.shared, patches > 0 && !l.paged)
 		if len(rest) == 0 {
 			return
 		}

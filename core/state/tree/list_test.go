@@ -20,6 +20,9 @@ func crowded(t testing.TB) *Tree {
 	return tree
 }
 
+// listing is a read of all children at a path.
+func listing(path string) *sdk.Op { return &sdk.Op{Kind: sdk.OpGetChildren, Path: path} }
+
 // flip creates or deletes one of the children of crowded.
 func flip(t testing.TB, r *rand.Rand, tree *Tree) {
 	path := fmt.Sprintf("/n%d", r.IntN(3*longList))
@@ -35,7 +38,7 @@ func flip(t testing.TB, r *rand.Rand, tree *Tree) {
 func TestPrepareWhileChildrenChange(t *testing.T) {
 	for seed := range uint64(5) {
 		r, tree := rand.New(rand.NewPCG(seed, 3)), crowded(t)
-		if tree.Ready(rootPath) || !tree.Ready(systemPath) || !tree.Ready("/none") {
+		if tree.Ready(listing(rootPath)) || !tree.Ready(listing(systemPath)) || !tree.Ready(listing("/none")) {
 			t.Fatal("what is ready is not, or the other way round")
 		}
 		var lock intruder
@@ -47,7 +50,7 @@ func TestPrepareWhileChildrenChange(t *testing.T) {
 				flip(t, r, tree)
 			}
 		}
-		tree.Prepare(rootPath, &lock, &lock)
+		tree.Prepare(listing(rootPath), &lock, &lock)
 		f := tree.nodes.families.at(tree.nodes.at(tree.nodes.root).family)
 		if f.sorted.Load().missing() || tree.layers.oldest != nil {
 			t.Fatal("there is no list, or an image is left")
@@ -71,11 +74,11 @@ func TestPrepareOfAListThatChanged(t *testing.T) {
 	for range 100 {
 		flip(t, r, tree)
 	}
-	if tree.Ready(rootPath) {
+	if tree.Ready(listing(rootPath)) {
 		t.Fatal("it is ready though children came and went")
 	}
-	tree.Prepare(rootPath, forbidden{t}, unlocked{})
-	if n := testing.AllocsPerRun(1, func() { tree.Children(rootPath) }); n != 0 || !tree.Ready(rootPath) {
+	tree.Prepare(listing(rootPath), forbidden{t}, unlocked{})
+	if n := testing.AllocsPerRun(1, func() { tree.Children(rootPath) }); n != 0 || !tree.Ready(listing(rootPath)) {
 		t.Errorf("%v allocations", n)
 	}
 	checkFamilies(t, tree)
@@ -95,7 +98,7 @@ func TestPrepareWhereChildrenNeverRest(t *testing.T) {
 		if 1+seed > fewChanges {
 			want = 3
 		}
-		if tree.Prepare(rootPath, forbidden{t}, &lock); lock.times != want {
+		if tree.Prepare(listing(rootPath), forbidden{t}, &lock); lock.times != want {
 			t.Errorf("the lock was taken %d times, want %d", lock.times, want)
 		}
 		held := tree.nodes.families.at(tree.nodes.at(tree.nodes.root).family).sorted.Load()
@@ -103,6 +106,70 @@ func TestPrepareWhereChildrenNeverRest(t *testing.T) {
 			t.Errorf("%d changes are still to come", len(held.changes))
 		}
 		checkFamilies(t, tree)
+	}
+}
+
+// TestPagesWhileChildrenChange: each page and its count are those of a list that is made afresh, while the children grow to
+// many parts and shrink to none, and whether or not somebody prepares the read or asks for all names.
+func TestPagesWhileChildrenChange(t *testing.T) {
+	r, tree := rand.New(rand.NewPCG(9, 9)), New()
+	mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: "/a"})
+	order := r.Perm(longList + 2*partSize)
+	check := func() {
+		op := sdk.Op{Kind: sdk.OpListChildren, Path: "/a", After: fmt.Sprint(r.IntN(len(order))), Limit: 1 + r.Int32N(2*partSize)}
+		all := tree.nodes.order(tree.nodes.household(tree.nodes.at(tree.nodes.find("/a")))).names
+		if r.IntN(2) == 0 {
+			tree.Prepare(&op, unlocked{}, unlocked{})
+		}
+		page, _ := tree.Read(nil, &op)
+		var got []string
+		for _, child := range page.Multi {
+			got = append(got, child.Path[len("/a/"):])
+		}
+		rest := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return name <= op.After })
+		if want := rest[:min(len(rest), int(op.Limit))]; !slices.Equal(got, want) || int(page.Count) != len(rest)-len(want) {
+			t.Fatalf("after %s: %d names and %d more, want %d of %d", op.After, len(got), page.Count, len(want), len(rest))
+		}
+		if r.IntN(20) > 0 && len(all) > 0 {
+			return
+		}
+		tree.Prepare(listing("/a"), unlocked{}, unlocked{})
+		if got := tree.Children("/a"); got == nil || !slices.Equal(got, all) {
+			t.Fatalf("%d names, want %d", len(got), len(all))
+		}
+	}
+	for _, kind := range []sdk.OpKind{sdk.OpCreate, sdk.OpDelete} {
+		for i, n := range order {
+			mustWrite(t, tree, Actor{}, sdk.Op{Kind: kind, Path: fmt.Sprint("/a/", n), Version: sdk.AnyVersion})
+			if r.IntN(40) == 0 || i >= len(order)-20 {
+				check()
+			}
+		}
+	}
+	checkFamilies(t, tree)
+}
+
+// TestPageBesideAProducerDoesNotCopyTheList: a page after a create and a delete allocates a small part of what all names take.
+func TestPageBesideAProducerDoesNotCopyTheList(t *testing.T) {
+	const children, pages = 50_000, 100
+	tree := New()
+	for i := range children {
+		mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprint("/n", i)})
+	}
+	tree.Children(rootPath)
+	bytes := allocated(func() {
+		for i := range pages {
+			mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprint("/n", children+i)})
+			mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpDelete, Path: fmt.Sprint("/n", i), Version: sdk.AnyVersion})
+			op := sdk.Op{Kind: sdk.OpListChildren, Path: rootPath, After: fmt.Sprint("n", i), Limit: 10}
+			if i%2 == 0 {
+				tree.Prepare(&op, forbidden{t}, unlocked{})
+			}
+			tree.Read(nil, &op)
+		}
+	})
+	if whole := uint64(children * listedBytes); bytes/pages > whole/20 {
+		t.Errorf("a page allocates %d bytes, and the list has %d", bytes/pages, whole)
 	}
 }
 
@@ -119,7 +186,7 @@ func TestPrepareWhatGoes(t *testing.T) {
 	for i := range longList {
 		mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprintf("/a/%d", i)})
 	}
-	tree.Prepare("/a", unlocked{}, &intruder{write: func() {
+	tree.Prepare(listing("/a"), unlocked{}, &intruder{write: func() {
 		if times++; times == 2 {
 			if got := tree.Children("/a"); len(got) != longList {
 				t.Errorf("a reader saw %d children", len(got))
@@ -143,7 +210,7 @@ func TestPrepareBesideWrites(t *testing.T) {
 	go func() {
 		defer close(done)
 		for range 5 {
-			tree.Prepare(rootPath, &lock, lock.RLocker())
+			tree.Prepare(listing(rootPath), &lock, lock.RLocker())
 			lock.RLock()
 			tree.Children(rootPath)
 			lock.RUnlock()
@@ -175,7 +242,7 @@ func BenchmarkPrepareOfAListThatChanged(b *testing.B) {
 		mustWrite(b, tree, Actor{}, sdk.Op{Kind: sdk.OpDelete, Path: "/n7777", Version: sdk.AnyVersion})
 		mustWrite(b, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: "/n7777"})
 		var lock stopwatch
-		tree.Prepare(rootPath, &lock, &lock)
+		tree.Prepare(listing(rootPath), &lock, &lock)
 		lock.Lock()
 		tree.Children(rootPath)
 		lock.Unlock()
@@ -194,7 +261,7 @@ func BenchmarkPrepare(b *testing.B) {
 	f := tree.nodes.families.at(tree.nodes.at(tree.nodes.root).family)
 	for b.Loop() {
 		f.sorted.Store(nil)
-		tree.Prepare(rootPath, &lock, &lock)
+		tree.Prepare(listing(rootPath), &lock, &lock)
 	}
 	b.ReportMetric(float64(lock.longest.Nanoseconds()), "longest-ns")
 }

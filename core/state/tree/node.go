@@ -323,27 +323,33 @@ func (t *nodeTable) disinherit(at number, pathLength int) {
 
 // names lists the children in ascending order; it is never nil. The list is shared with everyone who asks until a child
 // comes or goes: it must not be changed.
-func (t *nodeTable) names(n *node) []string {
+func (t *nodeTable) names(n *node) []string { return t.list(n, false).names }
+
+// noChildren is the list of a node that never had a child.
+var noChildren = &list{names: []string{}}
+
+// list returns the list of the children, up to date, for a reader of a page or of all names.
+func (t *nodeTable) list(n *node, paged bool) *list {
 	if n.family == 0 {
-		return []string{}
+		return noChildren
 	}
 	f := t.families.at(n.family)
 	held := f.sorted.Load()
 	switch {
+	case held.serves(paged):
+		return held
 	case held.missing():
 		held = t.order(f)
-	case len(held.changes) > 0:
-		held = held.merge(held.changes, int64(f.children))
 	default:
-		return held.names
+		held = held.merge(held.changes, int64(f.children), paged)
 	}
 	f.sorted.Store(held)
-	return held.names
+	return held
 }
 
 // changed has the list know of a child that has come or gone.
 func (f *family) changed(name string, gone bool) {
-	if held := f.sorted.Load(); held != nil && !held.note(name, gone) {
+	if held := f.sorted.Load(); held != nil && !held.note(name, gone, int(f.children)) {
 		f.sorted.Store(nil)
 	}
 }

@@ -147,23 +147,26 @@ func (r reader) page(at number, op *sdk.Op) (sdk.Result, sdk.Code) {
 	if op.Limit < 0 {
 		return sdk.Result{}, sdk.CodeBadArguments
 	}
-	names := r.visible(at, op.Path)
-	first, found := slices.BinarySearch(names, op.After[strings.LastIndexByte(op.After, '/')+1:])
-	if found {
-		first++
-	}
-	names = names[first:]
-	limit := min(int(cmp.Or(op.Limit, sdk.MaxPage)), sdk.MaxPage, len(names))
-	page, parent := make([]sdk.OpResult, 0, limit), cmp.Or(op.Path, rootPath)
-	for size := 0; len(page) < limit && size < sdk.MaxPageBytes; {
-		name := names[len(page)]
-		child := sdk.OpResult{Kind: sdk.OpGetData, Code: sdk.CodeNoAuth, Path: sdk.JoinPath(parent, name)}
-		if v := t.view(t.nodes.child(at, name)); Allows(t.roles, v.acl.entries, r.who, child.Path, sdk.PermRead) {
-			child.Code, child.Stat, child.Data = sdk.OK, v.stat(), v.data
+	parent := cmp.Or(op.Path, rootPath)
+	names, left := t.nodes.list(t.nodes.at(at), true).after(op.After[strings.LastIndexByte(op.After, '/')+1:])
+	limit, hidden := min(int(cmp.Or(op.Limit, sdk.MaxPage)), sdk.MaxPage, left), r.hidden(at, parent)
+	page, size := make([]sdk.OpResult, 0, limit), 0
+	for name := range names {
+		full := len(page) == limit || size >= sdk.MaxPageBytes
+		if full && hidden == nil {
+			break
 		}
-		page, size = append(page, child), size+len(child.Path)+len(child.Data)
+		if hidden != nil && hidden(name) {
+			left--
+		} else if !full {
+			child := sdk.OpResult{Kind: sdk.OpGetData, Code: sdk.CodeNoAuth, Path: sdk.JoinPath(parent, name)}
+			if v := t.view(t.nodes.child(at, name)); Allows(t.roles, v.acl.entries, r.who, child.Path, sdk.PermRead) {
+				child.Code, child.Stat, child.Data = sdk.OK, v.stat(), v.data
+			}
+			page, size = append(page, child), size+len(child.Path)+len(child.Data)
+		}
 	}
-	return sdk.Result{Stat: t.stat(at), Multi: page, Count: int32(min(len(names)-len(page), math.MaxInt32))}, sdk.OK
+	return sdk.Result{Stat: t.stat(at), Multi: page, Count: int32(min(left-len(page), math.MaxInt32))}, sdk.OK
 }
 
 // leastLeasePaths is the bytes of paths that getLease may return in a small tree. Long paths can exceed all data.

@@ -21,8 +21,8 @@ type Roles interface {
 	Allowance(t *Tree, path string) (subtrees []string, nodes, bytes int64)
 	// Closed returns the roots of the subtrees below a path in which roles deny a client a permission.
 	Closed(who []sdk.Identity, path string, perm sdk.Perm) []string
-	// Filters reports whether a list of a node's children leaves out those on which the client has no right.
-	Filters(path string) bool
+	// Filters reports whether a list of a node's children must leave out those on which a client has no right.
+	Filters(who []sdk.Identity, path string) bool
 }
 
 // noRoles leaves every decision to the ACLs.
@@ -33,7 +33,7 @@ func (noRoles) LeadsTo([]sdk.Identity, string) bool                  { return fa
 func (noRoles) Quota(string) (root string, nodes, bytes int64)       { return "", 0, 0 }
 func (noRoles) Allowance(*Tree, string) ([]string, int64, int64)     { return nil, 0, 0 }
 func (noRoles) Closed([]sdk.Identity, string, sdk.Perm) []string     { return nil }
-func (noRoles) Filters(string) bool                                  { return false }
+func (noRoles) Filters([]sdk.Identity, string) bool                  { return false }
 
 // SetRoles makes a tree ask the roles from now on. A snapshot of the tree does not record that.
 func SetRoles(t *Tree, roles Roles) { t.roles = roles }
@@ -99,25 +99,32 @@ func RolesRefuse(roles Roles, who []sdk.Identity, op *sdk.Op) bool {
 
 // filters reports whether a list of a node's children depends on the reader.
 func (r reader) filters(path string) bool {
-	return r.tree.roles.Filters(path) || sdk.Below(path, sdk.FrontendsRoot) && !sdk.IsSuper(r.who)
+	return r.tree.roles.Filters(r.who, path) || sdk.Below(path, sdk.FrontendsRoot) && !sdk.IsSuper(r.who)
 }
 
-// visible returns the names of a node's children that the reader may know. Among the nodes of frontends, those are the nodes
-// that it may read: frontends create private nodes by themselves, which would stop a program that walks the tree. A reader
-// that only passes a node also sees the children that lead to its spaces.
+// visible returns the names of a node's children that the reader may know.
 func (r reader) visible(at number, path string) []string {
+	names := r.tree.nodes.names(r.tree.nodes.at(at))
+	if hidden := r.hidden(at, cmp.Or(path, rootPath)); hidden != nil {
+		return slices.DeleteFunc(slices.Clone(names), hidden)
+	}
+	return names
+}
+
+// hidden returns the test for the children that the reader may not know, or nil if it may know all. Among the nodes of
+// frontends, it knows the nodes that it may read: frontends create private nodes by themselves, which would stop a program that
+// walks the tree. A reader that only passes a node also sees the children that lead to its spaces.
+func (r reader) hidden(at number, path string) func(name string) bool {
 	t := r.tree
-	names := t.nodes.names(t.nodes.at(at))
-	path = cmp.Or(path, rootPath)
 	var spaces []string
 	passes := r.onlyPasses(at, path)
 	if passes {
 		spaces = r.spacesBelow(path)
 	} else if !r.filters(path) {
-		return names
+		return nil
 	}
 	byACL := passes || sdk.Below(path, sdk.FrontendsRoot)
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+	return func(name string) bool {
 		child := sdk.JoinPath(path, name)
 		if byACL {
 			return !Allows(t.roles, t.nodes.entries(t.nodes.at(t.nodes.child(at, name))), r.who, child, sdk.PermRead) &&
@@ -125,7 +132,7 @@ func (r reader) visible(at number, path string) []string {
 		}
 		most, _ := t.roles.Rights(r.who, child)
 		return most == 0 && !t.roles.LeadsTo(r.who, child)
-	})
+	}
 }
 
 // descendants returns the number of nodes below a node, without those that are inside spaces which the reader may not read.
