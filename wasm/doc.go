@@ -25,6 +25,8 @@
 // own fuel, 1,000,000,000 for each step; a plain Go module uses about a million. So a module that burns all of it and then
 // traps costs much more than a call may cost, until package admit quarantines it after 16 faults in a row.
 //
+// Validators can share their instances; see [Engine.LoadInGroup]. Each call still has the fuel and the log of its validator.
+//
 // All instances of an engine share Config.TotalMemory. When it is full, the engine closes idle instances, and then lets
 // calls wait. A module never notices that.
 //

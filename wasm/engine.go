@@ -35,7 +35,7 @@ func New(config Config) (*Engine, error) {
 	}
 	return &Engine{
 		config: config, environments: make(map[digest]*environment),
-		pool: pool{use: MemoryUse{Limit: config.TotalMemory}, groups: make(map[*Validator]*group)},
+		pool: pool{use: MemoryUse{Limit: config.TotalMemory}, groups: make(map[groupKey]*group)},
 	}, nil
 }
 
@@ -55,14 +55,20 @@ func runtimeConfig(config Config) wazero.RuntimeConfig {
 // the settings. It takes some hundred milliseconds for a module of a few MiB. The error is one line that names the
 // module and says why it is refused. What Load returns is a *Validator, to be closed when it is no longer used.
 func (e *Engine) Load(ctx context.Context, module sdk.Module) (sdk.Validator, error) {
-	v, err := e.load(ctx, &module)
+	return e.LoadInGroup(ctx, module, "")
+}
+
+// LoadInGroup is Load for a validator that shares its instances with those of the group that have the same code, settings
+// and memory. In the group "" it shares none.
+func (e *Engine) LoadInGroup(ctx context.Context, module sdk.Module, group string) (sdk.Validator, error) {
+	v, err := e.load(ctx, &module, group)
 	if err != nil {
 		return nil, fmt.Errorf("module of validator %q: %w", module.Name, err)
 	}
 	return v, nil
 }
 
-func (e *Engine) load(ctx context.Context, module *sdk.Module) (*Validator, error) {
+func (e *Engine) load(ctx context.Context, module *sdk.Module, group string) (*Validator, error) {
 	if err := CheckHost(module.Code); err != nil {
 		return nil, err
 	}
@@ -82,6 +88,7 @@ func (e *Engine) load(ctx context.Context, module *sdk.Module) (*Validator, erro
 		return nil, errors.Join(explain(err, module.Code, env.compiled), release())
 	}
 	v := newValidator(e, env, release, module, limits)
+	v.key = keyOf(v, env, group)
 	if err := v.warm(); err != nil {
 		return nil, errors.Join(explain(err, module.Code, env.compiled), v.Close())
 	}

@@ -6,7 +6,8 @@ import "sync/atomic"
 // memories were after their last calls.
 type held struct{ instances, bytes atomic.Int64 }
 
-// Instances is how many there are, at work or waiting for it, and how many bytes their memories have.
+// Instances is how many there are, at work or waiting for it, and how many bytes their memories have. An instance that
+// validators share counts for the validator that has used it last.
 func (v *Validator) Instances() (count int, bytes uint64) {
 	return int(v.held.instances.Load()), uint64(max(v.held.bytes.Load(), 0))
 }
@@ -26,4 +27,5 @@ func (h *held) grown(in *instance) {
 func (h *held) remove(in *instance) {
 	h.instances.Add(-1)
 	h.bytes.Add(-int64(in.told))
+	in.told = 0
 }

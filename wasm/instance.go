@@ -18,6 +18,7 @@ import (
 // instance is a running copy of a module. One goroutine has it at a time.
 type instance struct {
 	ctx     context.Context // carries the instance to the host functions; it never ends
+	user    *Validator      // that has used it last
 	limits  *limits
 	module  api.Module
 	memory  api.Memory
@@ -64,7 +65,8 @@ func newInstance(v *Validator, c *claim) (in *instance, err error) {
 			in = nil
 		}
 	}()
-	in = &instance{limits: &v.limits, random: rand.NewPCG(1, 2), output: output{lines: v.lines}}
+	in = &instance{random: rand.NewPCG(1, 2)}
+	in.serve(v)
 	in.linear = linear{pool: v.pool, claim: c}
 	in.ctx = context.WithValue(context.Background(), instanceKey{}, in)
 	if err := in.start(v); err != nil {
@@ -90,6 +92,9 @@ func newInstance(v *Validator, c *claim) (in *instance, err error) {
 	}
 	return in, nil
 }
+
+// serve gives the instance the limits and the log of a validator.
+func (in *instance) serve(v *Validator) { in.user, in.limits, in.output.lines = v, &v.limits, v.lines }
 
 // start runs the module's start function, if it has one, on the fuel that was built in for it.
 func (in *instance) start(v *Validator) (err error) {

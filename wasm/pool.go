@@ -2,6 +2,7 @@ package wasm
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"sync"
@@ -38,14 +39,34 @@ type pool struct {
 	mu        sync.Mutex // guards all below, and the fields of each group and claim
 	use       MemoryUse
 	idleBytes uint64
-	groups    map[*Validator]*group
+	groups    map[groupKey]*group
 	queue     []*request // oldest first
 	exceeding *claim     // may exceed the limit until its call ends; nil for none
 	returns   uint64     // counts the instances that became idle
 }
 
-// group holds what a pool knows about one validator.
+// groupKey is equal for validators that share their instances.
+type groupKey struct {
+	name        string     // see Engine.LoadInGroup
+	alone       *Validator // only without a name
+	environment *environment
+	settings    digest // zero without settings
+}
+
+// keyOf returns the key of a validator in the group with a name.
+func keyOf(v *Validator, env *environment, name string) groupKey {
+	key := groupKey{name: name, environment: env}
+	if name == "" {
+		key.alone = v
+	} else if v.settings != nil {
+		key.settings = sha256.Sum256(v.settings)
+	}
+	return key
+}
+
+// group holds what a pool knows about the validators with one key.
 type group struct {
+	users int      // validators
 	idle  []*claim // the longest idle first
 	busy  int
 	usual uint64 // bytes of the instance that last became idle; a new one reserves as much
@@ -68,33 +89,47 @@ type request struct {
 	granted chan *claim
 }
 
-// add registers a validator, and returns the claim for its first instance.
+// add registers a validator, and returns the claim for its first instance. That takes the place of an idle instance of its
+// group, so many validators of one group start with one instance.
 func (p *pool) add(v *Validator) *claim {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.groups[v] = &group{busy: 1}
-	return &claim{group: p.groups[v], loading: true}
+	g := p.groups[v.key]
+	if g == nil {
+		g = new(group)
+		p.groups[v.key] = g
+	}
+	if len(g.idle) > 0 {
+		p.closeIdle(g, 0)
+	}
+	g.users, g.busy, v.group = g.users+1, g.busy+1, g
+	return &claim{group: g, loading: true}
 }
 
-// remove closes the instances of a validator whose calls have all ended.
+// remove closes the instances that a validator has used last. Its calls have all ended.
 func (p *pool) remove(v *Validator) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for len(p.groups[v].idle) > 0 {
-		p.closeIdle(v)
+	g := v.group
+	for i := len(g.idle) - 1; i >= 0; i-- {
+		if g.idle[i].instance.user == v {
+			p.closeIdle(g, i)
+		}
 	}
-	delete(p.groups, v)
+	if g.users--; g.users == 0 {
+		delete(p.groups, v.key)
+	}
 }
 
 // take returns a claim with its idle instance, or with nil if the caller must start one. It waits while it has neither.
 func (p *pool) take(ctx context.Context, v *Validator) (*claim, error) {
 	p.mu.Lock()
-	c := p.tryTake(p.groups[v])
+	c := p.tryTake(v.group)
 	if c != nil {
 		p.mu.Unlock()
 		return c, nil
 	}
-	r := p.enqueue(request{group: p.groups[v]})
+	r := p.enqueue(request{group: v.group})
 	p.mu.Unlock()
 	select {
 	case c = <-r.granted:
@@ -165,7 +200,7 @@ func (p *pool) tryServe(r *request) bool {
 	return true
 }
 
-// tryTake returns nil if the call must wait. A validator that has a busy instance waits for that one, instead of exceeding
+// tryTake returns nil if the call must wait. A group that has a busy instance waits for that one, instead of exceeding
 // the limit with another.
 func (p *pool) tryTake(g *group) (c *claim) {
 	if n := len(g.idle); n > 0 {
@@ -210,23 +245,22 @@ func (p *pool) evictExcess() {
 
 // evictOldest closes the instance that has been idle for the longest time. There must be one.
 func (p *pool) evictOldest() {
-	var oldest *Validator
+	var oldest *group
 	since := p.returns
-	for v, g := range p.groups {
+	for _, g := range p.groups {
 		if len(g.idle) > 0 && g.idle[0].returned <= since {
-			oldest, since = v, g.idle[0].returned
+			oldest, since = g, g.idle[0].returned
 		}
 	}
-	p.closeIdle(oldest)
+	p.closeIdle(oldest, 0)
 	p.use.Evicted++
 }
 
-// closeIdle closes the first idle instance of a validator.
-func (p *pool) closeIdle(v *Validator) {
-	g := p.groups[v]
-	c := g.idle[0]
-	g.idle = slices.Delete(g.idle, 0, 1)
+// closeIdle closes an idle instance of a group.
+func (p *pool) closeIdle(g *group, i int) {
+	c := g.idle[i]
+	g.idle = slices.Delete(g.idle, i, i+1)
 	p.use.Bytes -= c.bytes
 	p.idleBytes -= c.bytes
-	v.drop(c.instance)
+	c.instance.user.drop(c.instance)
 }

@@ -3,11 +3,13 @@ package wasm
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 	. "github.com/grove-coordination/grove/wasm/wasmtest"
 )
 
@@ -38,6 +40,78 @@ func TestPoolClosesTheLongestIdleInstanceFirst(t *testing.T) {
 		t.Errorf("after FreeIdle: %+v", use)
 	}
 	mustAccept(t, b)
+}
+
+func loadIn(t *testing.T, e *Engine, group string, module sdk.Module) *Validator {
+	t.Helper()
+	loaded, err := e.LoadInGroup(t.Context(), module, group)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := loaded.(*Validator)
+	t.Cleanup(func() { _ = v.Close() })
+	return v
+}
+
+func TestValidatorsOfAGroupShareInstances(t *testing.T) {
+	e := newEngine(t, Config{TotalMemory: 25 * pageSize})
+	var all []*Validator
+	for range 60 {
+		all = append(all, loadIn(t, e, "a", growsToTen()))
+	}
+	for _, v := range all {
+		mustAccept(t, v)
+	}
+	first, _ := all[0].Instances()
+	last, bytes := all[59].Instances()
+	if use := e.MemoryUse(); first != 0 || last != 1 || bytes != 10*pageSize || use.Bytes != bytes || use.Evicted != 0 {
+		t.Errorf("the first has %d instances, and the last %d with %d bytes: %+v", first, last, bytes, use)
+	}
+	for _, v := range all { // the others continue without it
+		mustAccept(t, v)
+		if err := v.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+	if use := e.MemoryUse(); use.Bytes != 0 || len(e.pool.groups) != 0 {
+		t.Errorf("%d groups are left: %+v", len(e.pool.groups), use)
+	}
+}
+
+func TestSharedInstanceHasTheFuelOfEachValidator(t *testing.T) {
+	e := newEngine(t, Config{})
+	poor := loadIn(t, e, "a", sdk.Module{Code: checksum(), Fuel: 1000})
+	rich := loadIn(t, e, "a", sdk.Module{Code: checksum()})
+	write := set("/a", strings.Repeat("x", 5000))
+	for range 2 {
+		if err := rich.Validate(t.Context(), write); errors.Is(err, ErrFuel) {
+			t.Errorf("with much fuel: %v", err)
+		}
+		if err := poor.Validate(t.Context(), write); !errors.Is(err, ErrFuel) {
+			t.Errorf("with little fuel: %v", err)
+		}
+	}
+}
+
+func TestOnlyEqualModulesShareInstances(t *testing.T) {
+	e, code := newEngine(t, Config{}), with(func(m *Module) {
+		m.Funcs = append(m.Funcs, Func{Export: abi.ExportConfigure, Sig: "ii:I", Body: I64(0)})
+	})
+	all := []*Validator{
+		loadIn(t, e, "a", sdk.Module{Code: code}),
+		loadIn(t, e, "b", sdk.Module{Code: code}),
+		loadIn(t, e, "", sdk.Module{Code: code}),
+		loadIn(t, e, "", sdk.Module{Code: code}),
+		loadIn(t, e, "a", sdk.Module{Code: code, Settings: []byte{}}),
+		loadIn(t, e, "a", sdk.Module{Code: code, Settings: []byte("x")}),
+		loadIn(t, e, "a", sdk.Module{Code: code, Memory: 4 * pageSize}),
+		loadIn(t, e, "a", sdk.Module{Code: checksum()}),
+	}
+	for i, v := range all {
+		if count, _ := v.Instances(); count != 1 {
+			t.Errorf("module %d has %d instances", i, count)
+		}
+	}
 }
 
 func TestPoolLetsCallsWaitInsteadOfFailing(t *testing.T) {

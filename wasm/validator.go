@@ -36,6 +36,8 @@ type Validator struct {
 	parents  atomic.Bool // see SeesParents
 
 	pool    *pool
+	key     groupKey
+	group   *group        // set by pool.add
 	places  chan struct{} // has a token for each running call, and room for as many as instances are allowed
 	closing chan struct{} // closed by Close
 	close   func() error  // what Close does, once
@@ -137,6 +139,11 @@ func (v *Validator) take(ctx context.Context) (*instance, error) {
 	}
 	if in := c.instance; in != nil {
 		c.instance = nil
+		if in.user != v {
+			in.user.held.remove(in)
+			in.serve(v)
+			v.held.add(in)
+		}
 		return in, nil
 	}
 	in, err := v.open(c)

@@ -120,8 +120,18 @@ func (d *Door) build(ctx context.Context, rule *Rule) (v sdk.Validator, code []b
 	if rule.space != "" {
 		module.Memory, module.ReadFuel = cmp.Or(rule.Memory, maxSpaceMemory), maxSpaceReadFuel
 	}
-	v, err = d.cfg.Engine.Load(ctx, module)
+	if engine, ok := d.cfg.Engine.(sharingEngine); ok {
+		// The path differs between spaces, and a module may cache what it makes of its parameters.
+		v, err = engine.LoadInGroup(ctx, module, rule.modulePath()+" "+rule.Params)
+	} else {
+		v, err = d.cfg.Engine.Load(ctx, module)
+	}
 	return v, code, err
+}
+
+// sharingEngine is an engine in which the equal modules of a group share their instances.
+type sharingEngine interface {
+	LoadInGroup(ctx context.Context, module sdk.Module, group string) (sdk.Validator, error)
 }
 
 // discard closes the validators that no rule in force uses any more. mu is held.

@@ -2,6 +2,7 @@ package admit_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"runtime"
 	"strings"
@@ -29,6 +30,26 @@ func machine(t testing.TB, cache string) *world {
 		}
 	})
 	return w
+}
+
+func TestRulesOfOneModuleShareInstances(t *testing.T) {
+	w := machine(t, "")
+	digest := w.stage(string(Guest(I64(0)).Encode()))
+	for i := range 60 {
+		if refusal := w.install(fmt.Sprint("r", i), rule(digest, "")); refusal != nil {
+			t.Fatal(refusal)
+		}
+	}
+	if _, refusal := w.judge(set("/config/a", "x")); refusal != nil {
+		t.Fatal(refusal)
+	}
+	instances, calls := 0, int64(0)
+	for _, status := range w.door.Rules() {
+		instances, calls = instances+status.Instances, calls+status.Calls
+	}
+	if instances != 1 || calls != 60 {
+		t.Errorf("%d instances for %d calls", instances, calls)
+	}
 }
 
 // TestTrapsHurtNobody has a module trap on some writes, while others are judged by rules of their own.
