@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -206,7 +207,7 @@ type Timings struct {
 	Election func(time.Duration) // from the loss of a leader, or the start, until this node knows a leader
 }
 
-var nodeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
+var nodeName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`) })
 
 func (c *Config) applyDefaultsAndValidate() error {
 	setDefault(&c.ElectionTimeout, timescale.Default)
@@ -226,7 +227,7 @@ func (c *Config) applyDefaultsAndValidate() error {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	switch {
-	case !nodeName.MatchString(c.ID):
+	case !nodeName().MatchString(c.ID):
 		return fmt.Errorf("node id %q is not a name of at most 63 letters, digits, dots, dashes and underscores", c.ID)
 	case len(c.Clients) > roster.MaxText || strings.ContainsAny(c.Clients, "\r\n;"):
 		return fmt.Errorf("the address for clients, %q, is not host:port", c.Clients)

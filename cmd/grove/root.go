@@ -20,6 +20,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/setup"
 	"github.com/grove-coordination/grove/cmd/internal/cli/tools"
 	"github.com/grove-coordination/grove/cmd/internal/cli/validator"
+	"github.com/grove-coordination/grove/cmd/internal/system/firstheap"
 	"github.com/grove-coordination/grove/cmd/internal/version"
 )
 
@@ -45,6 +46,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	env.AddFlags(root.PersistentFlags())
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Name() == serveName { // serve has other flags and variables
+			firstheap.End()
 			return nil
 		}
 		if cmd.Name() == cobra.ShellCompRequestCmd { // it has not read the flags yet, and --server decides on the profile

@@ -19,7 +19,7 @@ const (
 )
 
 // followName matches the names that are safe in a label of a metric, and in a command that 'grove doctor' suggests.
-var followName = regexp.MustCompile(`^\w[\w.-]{0,63}$`)
+var followName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\w[\w.-]{0,63}$`) })
 
 // The states of a continuous backup.
 const (
@@ -100,7 +100,7 @@ func (f *Follows) Confirm(name string, lag time.Duration) error {
 
 // admit returns an error if the cluster cannot monitor a backup. The caller holds mu.
 func (f *Follows) admit(name string) error {
-	if !followName.MatchString(name) {
+	if !followName().MatchString(name) {
 		return fmt.Errorf("%.80q is not a valid name for a continuous backup", name)
 	}
 	if names := monitored(f.records); len(names) >= maxFollows && !slices.Contains(names, name) {

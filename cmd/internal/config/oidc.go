@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
@@ -42,7 +43,7 @@ type RequiredClaim struct {
 	Values []string
 }
 
-var roleForm = regexp.MustCompile(`^([\w-]{1,64}\.)?[\w-]{1,64}$`)
+var roleForm = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^([\w-]{1,64}\.)?[\w-]{1,64}$`) })
 
 // schemes lists the schemes of identities. A provider with such a name would make its users look like one.
 var schemes = []string{"auth", "digest", "ip", "sasl", "super", "world", "x509"}
@@ -169,7 +170,7 @@ func parseClaimRoles(value any) (out []ClaimRoles, err error) {
 		if entry.Roles, err = parse.List(section[key]); err != nil || len(entry.Roles) == 0 {
 			return nil, fmt.Errorf("%s: must be a role, or a list of roles", key)
 		}
-		if i := slices.IndexFunc(entry.Roles, func(role string) bool { return !roleForm.MatchString(role) }); i >= 0 {
+		if i := slices.IndexFunc(entry.Roles, func(role string) bool { return !roleForm().MatchString(role) }); i >= 0 {
 			return nil, fmt.Errorf("%s: no role can have the name %q", key, entry.Roles[i])
 		}
 		out = append(out, entry)

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -20,7 +21,7 @@ import (
 
 const maxBatch = 1000
 
-var validName = regexp.MustCompile(`^[^\s.*>/\\]{1,255}$`)
+var validName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[^\s.*>/\\]{1,255}$`) })
 
 // StreamChange is a change that a subscription delivers.
 type StreamChange struct {
@@ -58,7 +59,7 @@ func Subscribe[T StreamChange | []StreamChange](
 	switch {
 	case s.OnGap == nil:
 		return fmt.Errorf("OnGap must be a function that reads your nodes again: %w", sdk.CodeBadArguments)
-	case !validName.MatchString(name):
+	case !validName().MatchString(name):
 		return fmt.Errorf(`the name %q must have 1 to 255 characters, and no space or any of . * > / \: %w`, name, sdk.CodeBadArguments)
 	case len(paths) == 0 || slices.ContainsFunc(paths, func(path string) bool { return sdk.ValidatePath(path) != nil }):
 		return fmt.Errorf("the paths %q must be absolute paths of nodes, such as /shop: %w", paths, sdk.CodeBadArguments)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v3"
 
@@ -25,11 +26,11 @@ const (
 	authorityFile = "ca.pem"
 )
 
-var nameForm = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._@-]{0,254}$`)
+var nameForm = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._@-]{0,254}$`) })
 
 // CheckName returns an error for a text that cannot be the name of a saved profile.
 func CheckName(name string) error {
-	if !nameForm.MatchString(name) {
+	if !nameForm().MatchString(name) {
 		return fmt.Errorf("%.80q is no name for a profile: use letters, digits and _, and after the first also . @ and -", name)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -34,12 +35,12 @@ func newCommand(out *cli.Output) *cobra.Command {
 	return cmd
 }
 
-var scaffoldNames = regexp.MustCompile(`^[a-z][a-z0-9-]{0,62}$`)
+var scaffoldNames = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-z][a-z0-9-]{0,62}$`) })
 
 // checkScaffold validates the name and the language of a new validator.
 func checkScaffold(name, language string) error {
 	switch {
-	case !scaffoldNames.MatchString(name):
+	case !scaffoldNames().MatchString(name):
 		return fmt.Errorf("%q is not a name of at most 63 lower-case letters, digits and dashes that begins with a letter", name)
 	case name == "grove" || name == "grove-guest":
 		return fmt.Errorf("%q is the name of the library: choose another one", name)

@@ -6,11 +6,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
-var nameForm = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
+var nameForm = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`) })
 
 // Text returns any single value as text. It accepts numbers and booleans, which YAML can produce. It drops what surrounds a
 // text by mistake: spaces, and the quotes that "docker run --env-file" leaves on a value.
@@ -38,7 +39,7 @@ func NonEmpty(value any) (string, error) {
 // Name returns a text that is safe in file names, addresses and log lines.
 func Name(value any) (string, error) {
 	s, err := Text(value)
-	if err == nil && !nameForm.MatchString(s) {
+	if err == nil && !nameForm().MatchString(s) {
 		err = fmt.Errorf("%q is not a name of at most 63 letters, digits, dots, dashes and underscores", s)
 	}
 	return s, err

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // instance is a service instance as a template sees it.
@@ -81,7 +82,7 @@ func isHostPort(text string) bool {
 }
 
 var (
-	hostName = regexp.MustCompile(`^(\w[\w-]{0,62}\.)*\w[\w-]{0,62}\.?$`)
+	hostName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\w[\w-]{0,62}\.)*\w[\w-]{0,62}\.?$`) })
 	numeric  = regexp.MustCompile(`^[0-9.]+$`)
 )
 
@@ -89,7 +90,7 @@ var (
 func IsHost(text string) bool {
 	const maxHostName = 254
 	if address, err := netip.ParseAddr(text); err == nil {
-		return address.Zone() == "" || hostName.MatchString(address.Zone())
+		return address.Zone() == "" || hostName().MatchString(address.Zone())
 	}
-	return len(text) <= maxHostName && hostName.MatchString(text) && !numeric.MatchString(text)
+	return len(text) <= maxHostName && hostName().MatchString(text) && !numeric.MatchString(text)
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
@@ -127,14 +128,16 @@ func (m Member) sharedPort(other Member) int {
 }
 
 var (
-	nameForm     = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
-	hostNameForm = regexp.MustCompile(`^([a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?\.)*[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?$`)
-	digitsOnly   = regexp.MustCompile(`^[0-9.]+$`)
+	nameForm     = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`) })
+	hostNameForm = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^([a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?\.)*[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?$`)
+	})
+	digitsOnly = regexp.MustCompile(`^[0-9.]+$`)
 )
 
 // checkName returns an error for a name that is not safe in paths, certificates and the files of users.
 func checkName(name string) error {
-	if !nameForm.MatchString(name) {
+	if !nameForm().MatchString(name) {
 		return fmt.Errorf("%q is not a name of at most 63 letters, digits, dots, dashes and underscores that starts with a letter or digit", name)
 	}
 	return nil
@@ -173,7 +176,7 @@ func parseHost(host string) (string, error) {
 		return ip.String(), nil
 	}
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
-	if !hostNameForm.MatchString(host) || digitsOnly.MatchString(host) || len(host) > 253 {
+	if !hostNameForm().MatchString(host) || digitsOnly.MatchString(host) || len(host) > 253 {
 		return "", errors.New("a member is [ID=]HOST[:PORT], with a host name or an IP address")
 	}
 	return host, nil

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // address is where a server listens.
@@ -31,7 +32,7 @@ func plainHost(host string) string {
 	return host
 }
 
-var hostForm = regexp.MustCompile(`^[\pL\pN._:%-]*$`)
+var hostForm = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\pN._:%-]*$`) })
 
 // listenHost is the host that Java listens at for the value of an address key: an empty one is the local host.
 func listenHost(e entry) (string, error) {
@@ -39,7 +40,7 @@ func listenHost(e entry) (string, error) {
 		return "127.0.0.1", nil
 	}
 	host := plainHost(e.value)
-	if !hostForm.MatchString(host) {
+	if !hostForm().MatchString(host) {
 		return "", fmt.Errorf("%s: %s: %.60q is not a host", e.where, e.key, e.value)
 	}
 	return host, nil

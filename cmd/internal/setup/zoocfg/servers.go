@@ -56,7 +56,7 @@ func (s *server) parsePeers(text string) error {
 	first, _, others := strings.Cut(text, "|")
 	s.others = others
 	fields := splitHost(first)
-	if len(fields) < 3 || len(fields) > 4 || fields[0] == "" || !hostForm.MatchString(fields[0]) {
+	if len(fields) < 3 || len(fields) > 4 || fields[0] == "" || !hostForm().MatchString(fields[0]) {
 		return fmt.Errorf("%q is not host:port:port", first)
 	}
 	for _, port := range fields[1:3] {
@@ -84,7 +84,7 @@ func (s *server) parseClient(text string) (*address, error) {
 	}
 	fields := splitHost(text)
 	port, err := strconv.ParseUint(fields[len(fields)-1], 10, 16)
-	if err != nil || len(fields) > 2 || !hostForm.MatchString(fields[0]) {
+	if err != nil || len(fields) > 2 || !hostForm().MatchString(fields[0]) {
 		return nil, fmt.Errorf("%q is not a port for clients, or host:port", text)
 	}
 	a := &address{port: int(port), from: s.entry.key}

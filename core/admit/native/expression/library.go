@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/operators"
@@ -276,10 +277,12 @@ func urlFunctions() []cel.EnvOption {
 }
 
 // quantityText matches an amount such as 500m, 1.5Gi or 1e3.
-var quantityText = regexp.MustCompile(`^([+-]?(?:\d{1,40}(?:\.\d{0,40})?|\.\d{1,40}))(?:([eE][+-]?\d{1,2})|([numkMGTPE])|([KMGTPE])i)?$`)
+var quantityText = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^([+-]?(?:\d{1,40}(?:\.\d{0,40})?|\.\d{1,40}))(?:([eE][+-]?\d{1,2})|([numkMGTPE])|([KMGTPE])i)?$`)
+})
 
 func parseQuantity(s string) (*big.Rat, error) {
-	parts := quantityText.FindStringSubmatch(s)
+	parts := quantityText().FindStringSubmatch(s)
 	if parts == nil {
 		return nil, errors.New("the text is no quantity, such as 500m or 2Gi")
 	}
