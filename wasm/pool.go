@@ -116,7 +116,8 @@ func (p *pool) remove(v *Validator) {
 			p.closeIdle(g, i)
 		}
 	}
-	if g.users--; g.users == 0 {
+	g.users--
+	if g.users == 0 {
 		delete(p.groups, v.key)
 	}
 }

@@ -116,7 +116,8 @@ func (l *list) appendChanged(dst, names []string, changes []arrival) []string {
 			at++
 			l.spent++
 		}
-		if names = names[at:]; !c.gone {
+		names = names[at:]
+		if !c.gone {
 			dst = append(dst, strings.Clone(c.name))
 		}
 	}

@@ -149,7 +149,7 @@ func TestPagesWhileChildrenChange(t *testing.T) {
 	checkFamilies(t, tree)
 }
 
-// TestPageBesideAProducerDoesNotCopyTheList: a page after a create and a delete allocates a small part of what all names take.
+// TestPageBesideAProducerDoesNotCopyTheList: a page after a create and a delete allocates far less than all names.
 func TestPageBesideAProducerDoesNotCopyTheList(t *testing.T) {
 	const children, pages = 50_000, 100
 	tree := New()

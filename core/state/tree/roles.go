@@ -112,8 +112,8 @@ func (r reader) visible(at number, path string) []string {
 }
 
 // hidden returns the test for the children that the reader may not know, or nil if it may know all. Among the nodes of
-// frontends, it knows the nodes that it may read: frontends create private nodes by themselves, which would stop a program that
-// walks the tree. A reader that only passes a node also sees the children that lead to its spaces.
+// frontends, it knows the nodes that it may read: frontends create private nodes by themselves, which would stop a program
+// that walks the tree. A reader that only passes a node also sees the children that lead to its spaces.
 func (r reader) hidden(at number, path string) func(name string) bool {
 	t := r.tree
 	var spaces []string

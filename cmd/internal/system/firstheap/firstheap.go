@@ -1,8 +1,8 @@
 // Package firstheap postpones the first garbage collection of the program that imports it, until the heap has 16 MiB.
 //
-// The packages of grove allocate about 7 MB before main begins, and Go first collects at 4 MiB. Those collections would take a
-// quarter of the time of a short command, which exits before it needs the memory. The package does nothing if GOGC is set.
-// Only a main package may import it.
+// The packages of grove allocate about 7 MB before main begins, and Go first collects at 4 MiB. Those collections would take
+// a quarter of the time of a short command, which exits before it needs the memory. The package does nothing if GOGC is
+// set. Only a main package may import it.
 package firstheap
 
 import (
