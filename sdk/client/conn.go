@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -188,6 +189,9 @@ func (c *conn) write() {
 			c.prime(wire.XidPing, &sdk.Op{Kind: sdk.OpPing})
 		case <-c.wake:
 		}
+		if c.isBusy() { // the scheduler runs the writer right after the first caller, which would cost a system call for each
+			runtime.Gosched()
+		}
 		batch := c.takeBatch(spare)
 		if spare = batch; len(batch) == 0 {
 			continue
@@ -198,6 +202,13 @@ func (c *conn) write() {
 		}
 		ping.Reset(c.idle)
 	}
+}
+
+// isBusy reports whether the program has several requests in flight, so that more are likely to follow at once.
+func (c *conn) isBusy() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.calls) > 1
 }
 
 // takeBatch returns the frames that are in line, and begins a new line in spare. It drops the calls whose contexts have
