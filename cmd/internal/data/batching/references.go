@@ -94,11 +94,17 @@ func number(p string) string {
 
 // separators divide a text into smaller parts at each level. They work for any format.
 var separators = []func(rune) bool{
-	func(r rune) bool { return unicode.IsControl(r) || strings.ContainsRune(`"',[]{}<>=`, r) },
+	func(r rune) bool {
+		switch r {
+		case '"', '\'', ',', '[', ']', '{', '}', '<', '>', '=':
+			return true
+		}
+		return unicode.IsControl(r)
+	},
 	func(r rune) bool { return r == ':' },
 	unicode.IsSpace,
 	func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_.", r)
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '-' && r != '_' && r != '.'
 	},
 	func(r rune) bool { return r == '.' },
 }
@@ -106,9 +112,12 @@ var separators = []func(rune) bool{
 // scan calls found for each change whose node a text names. The field is the last preceding word that names no node.
 func (x index) scan(from int, text string, found func(field string, change int)) {
 	var field string
-	var visit func(text string, level int)
-	visit = func(text string, level int) {
-		paths := x.named[strings.TrimSpace(text)]
+	var visit func(text string, level int, isNew bool)
+	visit = func(text string, level int, isNew bool) {
+		var paths []string
+		if isNew { // otherwise the level above has found no separator, and no node of this name
+			paths = x.named[strings.TrimSpace(text)]
+		}
 		switch {
 		case paths != nil:
 			for _, k := range x.matches(x.changes[from].Path, paths) {
@@ -116,13 +125,13 @@ func (x index) scan(from int, text string, found func(field string, change int))
 			}
 		case level < len(separators):
 			for part := range strings.FieldsFuncSeq(text, separators[level]) {
-				visit(part, level+1)
+				visit(part, level+1, len(part) < len(text))
 			}
 		case strings.ContainsFunc(text, unicode.IsLetter):
 			field = text
 		}
 	}
-	visit(text, 0)
+	visit(text, 0, true)
 }
 
 // matches returns the changes to which a node may refer. All paths have the name that the node uses.

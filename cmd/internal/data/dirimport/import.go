@@ -133,9 +133,10 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 
 // apply writes a plan, or only validates it in a dry run.
 func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) error {
-	if ops, _ := whole.ops(); im.MaxBytes > 0 && sizeOf(ops) > im.MaxBytes {
+	size := whole.size()
+	if im.MaxBytes > 0 && size > im.MaxBytes {
 		return subtree.ErrTooLarge
-	} else if !im.DryRun && sizeOf(ops) <= smallBytes {
+	} else if !im.DryRun && size <= smallBytes {
 		_, err := im.send(ctx, whole, false)
 		plan.Transactions = 1
 		if err == nil {
@@ -154,8 +155,7 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 	}
 	plan.Transactions, err = 1, cmp.Or(im.refusal(), err)
 	if split {
-		ops, _ := whole.ops()
-		plan.Transactions = max(sizeOf(ops)/batching.Bytes+1, 2)
+		plan.Transactions = max(whole.size()/batching.Bytes+1, 2)
 	}
 	plan.MoreRefusals = im.more
 	if im.DryRun && !im.NamesOnly {
@@ -179,7 +179,7 @@ func (im *Import) writeParts(ctx context.Context, plan *Plan) error {
 	isApplied := make(map[*Change]bool)
 	try := func(t transaction) (*Change, error) { return im.send(ctx, t, true) }
 	job := newJob(transaction{changes: plan.Changes}, try, func(t transaction) (*Change, error) {
-		if ops, _ := t.ops(); sizeOf(ops) > smallBytes {
+		if t.size() > smallBytes {
 			if c, err := try(t); err != nil {
 				return c, err
 			}

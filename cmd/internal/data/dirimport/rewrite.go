@@ -33,8 +33,7 @@ func (im *Import) Rewrite(ctx context.Context, cluster *subtree.Cluster, guards 
 
 // IsSmall reports whether a rewrite is far below the size that a server accepts in one transaction.
 func IsSmall(targets []Target) bool {
-	ops, _ := transaction{changes: planRewrite(targets).Changes}.ops()
-	return sizeOf(ops) <= smallBytes
+	return transaction{changes: planRewrite(targets).Changes}.size() <= smallBytes
 }
 
 // planRewrite puts the deletes first, so that a quota has room for the other changes.

@@ -25,21 +25,38 @@ type transaction struct {
 	changes []*Change
 }
 
-// ops returns the operations, and the change to which each belongs: nil for a guard. If an earlier transaction has to create
-// the parent of a node, they check that the parent exists, because a put would create it.
-func (t transaction) ops() (ops []sdk.Op, owners []*Change) {
-	ops, owners = slices.Clone(t.guards), make([]*Change, len(t.guards))
+// parts yields the operations, each time with the change to which they belong: nil for the guards. If an earlier transaction
+// has to create the parent of a node, they check that the parent exists, because a put would create it.
+func (t transaction) parts(yield func([]sdk.Op, *Change) bool) {
+	if !yield(t.guards, nil) {
+		return
+	}
 	exists := map[*Change]bool{nil: true}
 	for _, c := range t.changes {
-		if !exists[c.parent] {
-			ops, owners = append(ops, sdk.Op{Kind: sdk.OpCheck, Path: c.parent.Path, Version: sdk.AnyVersion}), append(owners, c)
+		if !exists[c.parent] && !yield([]sdk.Op{{Kind: sdk.OpCheck, Path: c.parent.Path, Version: sdk.AnyVersion}}, c) || !yield(c.ops(), c) {
+			return
 		}
 		exists[c], exists[c.parent] = true, true
-		for _, op := range c.ops() {
-			ops, owners = append(ops, op), append(owners, c)
+	}
+}
+
+// ops returns the operations, and the change to which each belongs.
+func (t transaction) ops() (ops []sdk.Op, owners []*Change) {
+	ops = make([]sdk.Op, 0, len(t.guards)+2*len(t.changes)+1) // most changes have a check, and a trial adds its end
+	for part, c := range t.parts {
+		for i := range part {
+			ops, owners = append(ops, part[i]), append(owners, c)
 		}
 	}
 	return ops, owners
+}
+
+// size estimates the bytes of the request.
+func (t transaction) size() (size int) {
+	for part := range t.parts {
+		size += sizeOf(part)
+	}
+	return size
 }
 
 // sizeOf estimates the bytes of a request.

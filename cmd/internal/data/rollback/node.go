@@ -149,7 +149,7 @@ func (r *Rollback) protect(ctx context.Context, nodes []*node) error {
 		if n.Added {
 			return p, nil
 		}
-		p, err = history.ProtectionOf(ctx, r.client, n.Path, n.old, n.live != nil)
+		p, err = history.ProtectionOf(ctx, knownACL{r.client, n}, n.Path, n.old, n.live != nil)
 		if _, hidden := errors.AsType[*history.HiddenReaderError](err); hidden {
 			err = fmt.Errorf("%w: use the --auth of one", err)
 		}
@@ -176,6 +176,20 @@ func (r *Rollback) protect(ctx context.Context, nodes []*node) error {
 		}
 	}
 	return nil
+}
+
+// knownACL answers the question for the present ACL of a node, which came with its data, without a request.
+type knownACL struct {
+	history.Client
+	node *node
+}
+
+// Do implements history.Client.
+func (k knownACL) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	if live := k.node.live; live != nil && op.Kind == sdk.OpGetACL && op.Path == k.node.Path {
+		return sdk.Result{ACL: live.ACL, Stat: live.Stat}, nil
+	}
+	return k.Client.Do(ctx, op)
 }
 
 // inheritACL names the parent's ACL for a container or a node with a time to live, because only a put inherits by itself.
