@@ -9,16 +9,16 @@
 package textfile
 
 import (
+	"bufio"
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"io"
 	"os"
-	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
-
-	utf "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
 // Read returns the text of a file, as [Decode] does.
@@ -36,33 +36,88 @@ func Read(name string) (string, error) {
 //
 // The key of a NATS stream is derived from the result for nats.secret, so the result for a file must not change.
 func Decode(name string, data []byte) (string, error) {
-	decoded, _, _ := transform.Bytes(utf.BOMOverride(transform.Nop), data) // cannot fail: damage becomes utf8.RuneError
-	lines, intact := strings.Split(newlines.Replace(string(decoded)), "\n"), isIntact(data, decoded)
-	for i, line := range lines {
-		line = strings.TrimLeft(line, mark)
-		if at := strings.IndexFunc(line, func(r rune) bool { return r == 0 || r == utf8.RuneError && !intact }); at >= 0 {
-			return "", fmt.Errorf("%s:%d:%d: the text is not UTF-8, and not UTF-16 with a byte-order mark: save the file as UTF-8",
-				name, i+1, 1+utf8.RuneCountInString(line[:at]))
-		}
-		lines[i] = line
+	var text strings.Builder
+	if err := Copy(&text, name, bytes.NewReader(data)); err != nil {
+		return "", err
 	}
-	return strings.TrimRight(strings.Join(lines, "\n"), dosEnd), nil
+	return text.String(), nil
 }
 
-// isIntact reports whether data has no damage, so that a utf8.RuneError in the decoded text is a character of the file.
-func isIntact(data, decoded []byte) bool {
-	return utf8.Valid(data) || slices.ContainsFunc([]utf.Endianness{utf.LittleEndian, utf.BigEndian}, func(order utf.Endianness) bool {
-		again, _ := utf.UTF16(order, utf.UseBOM).NewEncoder().Bytes(decoded) // cannot fail
-		return bytes.Equal(again, data)
-	})
+// Copy writes the text that [Decode] would return, for a file that is too large to hold twice.
+func Copy(to io.Writer, name string, from io.Reader) error {
+	in, out := bufio.NewReader(from), bufio.NewWriter(to)
+	next := in.ReadRune
+	switch start, err := in.Peek(2); {
+	case err != nil && err != io.EOF:
+		return err
+	case string(start) == "\xff\xfe":
+		next = wideReader{in, binary.LittleEndian}.ReadRune
+	case string(start) == "\xfe\xff":
+		next = wideReader{in, binary.BigEndian}.ReadRune
+	}
+	line, column, ends := 1, 1, 0 // ends counts the dosEnds that are not written yet
+	for previous := rune(0); ; {
+		r, size, err := next()
+		afterReturn := previous == '\r'
+		previous = r
+		switch {
+		case err == io.EOF:
+			return out.Flush()
+		case err != nil:
+			return err
+		case r == 0 || r == utf8.RuneError && size == 1:
+			return fmt.Errorf("%s:%d:%d: the text is not UTF-8, and not UTF-16 with a byte-order mark: save the file as UTF-8",
+				name, line, column)
+		case r == '\n' && afterReturn, r == mark && column == 1:
+			continue
+		case r == '\n' || r == '\r':
+			r, line, column = '\n', line+1, 0
+		}
+		column++
+		if r == dosEnd {
+			ends++
+			continue
+		}
+		for ; ends > 0; ends-- {
+			out.WriteByte(dosEnd)
+		}
+		out.WriteRune(r) // Flush reports an error
+	}
 }
 
 const (
-	mark   = "\uFEFF" // the byte-order mark; at the beginning of a later line, that of a file that was appended
-	dosEnd = "\x1a"   // what "copy a+b c" of Windows writes behind the last line
+	mark   = '\uFEFF' // the byte-order mark; at the beginning of a later line, that of a file that was appended
+	dosEnd = '\x1a'   // what "copy a+b c" of Windows writes behind the last line
 )
 
-var newlines = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+// wideReader reads UTF-16. The decoder of x/text gives the same result for damage and for the character U+FFFD.
+type wideReader struct {
+	in    *bufio.Reader
+	order binary.ByteOrder
+}
+
+// ReadRune implements io.RuneReader. As in package bufio, damage is a utf8.RuneError of size 1.
+func (w wideReader) ReadRune() (r rune, size int, err error) {
+	units, err := w.in.Peek(4)
+	switch {
+	case err != nil && (err != io.EOF || len(units) == 0):
+		return 0, 0, err
+	case len(units) == 1:
+		return utf8.RuneError, 1, nil
+	}
+	r, size = rune(w.order.Uint16(units)), 2
+	if utf16.IsSurrogate(r) {
+		if len(units) < 4 {
+			return utf8.RuneError, 1, nil
+		}
+		r, size = utf16.DecodeRune(r, rune(w.order.Uint16(units[2:]))), 4
+		if r == utf8.RuneError {
+			return r, 1, nil
+		}
+	}
+	size, err = w.in.Discard(size)
+	return r, size, err
+}
 
 // ReadValue returns the only line of a file, such as a password, as [Trim] leaves it. Empty lines around it do not count. A
 // file with more lines or with none is an error that begins with the name of the file.

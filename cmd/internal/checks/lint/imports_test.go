@@ -36,7 +36,8 @@ var impure = []string{
 // rules are the import rules of the house, the narrow ones before the wide ones.
 var rules = []rule{
 	{rooms: []string{"sdk", "sdk/shared", "sdk/shared/sleep", "sdk/shared/linger", "sdk/shared/durable", "sdk/shared/simtest", "sdk/internal/outcome"}},
-	{rooms: []string{"sdk/shared/textfile", "sdk/shared/digest"}, ours: []string{"sdk"}, others: []string{"golang.org/x/text/..."}},
+	{rooms: []string{"sdk/shared/textfile"}},
+	{rooms: []string{"sdk/shared/digest"}, ours: []string{"sdk"}, others: []string{"golang.org/x/text/..."}},
 	{rooms: []string{"sdk/shared/pemfile"}, ours: []string{"sdk/shared/textfile"}},
 	{rooms: []string{"sdk/shared/wire", "sdk/shared/abi", "sdk/shared/usage", "sdk/shared/wire/watchext"}, ours: []string{"sdk"}},
 	{rooms: []string{"sdk/budget"}, ours: []string{"sdk", "sdk/shared/usage"}},

@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
 	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -83,6 +84,7 @@ func addCopyFlags(env *cli.Env, cmd *cobra.Command, im *dirimport.Import) {
 
 // prepareCopy checks the two paths, and gives them to the import.
 func prepareCopy(cmd *cobra.Command, env *cli.Env, im *dirimport.Import, args []string) error {
+	gcpacer.FollowData()
 	from, to := args[0], args[1]
 	im.Copy.From, im.Root, im.Progress = from, to, copyProgress(env.Out)
 	if err := cmp.Or(dirimport.CheckRoot(from), dirimport.CheckRoot(to)); err != nil {

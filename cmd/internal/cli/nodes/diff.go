@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/rollback"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/history"
@@ -115,25 +117,16 @@ func diffVersions(ctx context.Context, out *cli.Output, c *client.Client, path s
 
 // diffTrees prints the differences between two subtrees. It fails after that if it has not seen all nodes of one instant.
 func diffTrees(ctx context.Context, out *cli.Output, clients [2]*client.Client, roots []string, recursive bool) (differs bool, err error) {
-	first, err := dirimport.ReadTree(ctx, clients[0], roots[0], recursive, copyProgress(out))
+	gcpacer.FollowData()
+	first, err := dirimport.ReadTree(ctx, clients[0], roots[0], subtree.Extent{OnlyRoot: !recursive}, copyProgress(out))
 	if err != nil {
 		return false, err
 	}
-	second, err := dirimport.ReadTree(ctx, clients[1], roots[1], recursive, copyProgress(out))
+	second, err := dirimport.ReadTree(ctx, clients[1], roots[1], subtree.Extent{OnlyRoot: !recursive, Like: first}, copyProgress(out))
 	if err != nil {
 		return false, err
 	}
 	differences, ephemerals := dirimport.Compare(first, second)
-	var lines []string
-	for _, d := range differences {
-		head := fmt.Sprintf("differ: %s and %s", d.First, d.Second)
-		if d.Second == "" {
-			head = "only in the first: " + d.First
-		} else if d.First == "" {
-			head = "only in the second: " + d.Second
-		}
-		lines = append(lines, strings.TrimSuffix(head+"\n"+d.Diff, "\n"))
-	}
 	if ephemerals > 0 {
 		out.Notef("note: ephemeral nodes that are left out: %d", ephemerals)
 	}
@@ -141,5 +134,26 @@ func diffTrees(ctx context.Context, out *cli.Output, clients [2]*client.Client, 
 	if !recursive && slices.ContainsFunc(slices.Concat(first.Nodes, second.Nodes), hasChildren) {
 		out.Notef("note: only --recursive compares the children")
 	}
-	return len(differences) > 0, cmp.Or(out.PrintList(lines, map[string]any{"differences": differences}), first.Doubt, second.Doubt)
+	differs, err = printDifferences(out, differences)
+	return differs, cmp.Or(err, first.Doubt, second.Doubt)
+}
+
+func printDifferences(out *cli.Output, differences iter.Seq[dirimport.Difference]) (differs bool, err error) {
+	if out.JSON {
+		list := slices.AppendSeq([]dirimport.Difference{}, differences)
+		return len(list) > 0, out.PrintJSON(map[string]any{"differences": list})
+	}
+	for d := range differences {
+		head := fmt.Sprintf("differ: %s and %s", d.First, d.Second)
+		if d.Second == "" {
+			head = "only in the first: " + d.First
+		} else if d.First == "" {
+			head = "only in the second: " + d.Second
+		}
+		differs = true
+		if err := out.PrintList([]string{strings.TrimSuffix(head+"\n"+d.Diff, "\n")}, nil); err != nil {
+			return differs, err
+		}
+	}
+	return differs, nil
 }

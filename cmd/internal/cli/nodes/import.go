@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -48,28 +49,26 @@ func importCommand(env *cli.Env) *cobra.Command {
 			return err
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			gcpacer.FollowData()
 			if len(args) == 2 {
 				return importDir(cmd, env, hosts, args[0], exclude, hostModes, &dirimport.Import{
 					Root: args[1], Delete: prune, Split: split, SkipRefused: skipRefused, DryRun: dryRun || namesOnly, NamesOnly: namesOnly,
 					Reviewed: reviewed,
 				})
 			}
-			text, err := readInput(cmd.Context(), env, args[0], maxImportFile, "the file is longer than 1 GiB; export and import its subtrees one by one")
+			file, err := parseInput(cmd.Context(), env, args[0], maxImportFile, "the file is longer than 1 GiB; export and import its subtrees one by one",
+				func(from io.Reader) (subtree.File, error) { return subtree.ParseFile(args[0], from, 0) })
 			if errors.Is(err, syscall.EISDIR) {
 				err = fmt.Errorf("%w; 'grove import DIR PATH' imports a directory", err)
 			}
 			if err != nil {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
-			nodes, err := subtree.ParseFile(args[0], text, 0)
-			if err != nil {
-				return cli.Fail(fmt.Errorf("import: %w", err))
-			}
-			warnOfUselessEntries(env.Out.Stderr, nodes)
+			warnOfUselessEntries(env.Out.Stderr, file.Nodes)
 			options := subtree.Options{OnlyNew: !overwrite, ACL: acl, SkipRefused: skipRefused}
 			options.Guarded = dryRun || reviewed != ""
-			write := cli.SubtreeWriter{Copy: subtree.Copy{Options: options, Nodes: nodes}, DryRun: dryRun, Quiet: true, Reviewed: reviewed}
-			write.Guards, write.AllowNewReaders = protection.OfFile(text, nodes), allowNewReaders
+			write := cli.SubtreeWriter{Copy: subtree.Copy{Options: options, Nodes: file.Nodes}, DryRun: dryRun, Quiet: true, Reviewed: reviewed}
+			write.Guards, write.AllowNewReaders = protection.OfFile(file), allowNewReaders
 			err = write.Run(cmd.Context(), env)
 			if _, exists := errors.AsType[subtree.ExistsError](err); exists {
 				err = fmt.Errorf("%w, so nothing is written; --overwrite replaces the data of existing nodes", err)

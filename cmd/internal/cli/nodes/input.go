@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"strings"
 
@@ -76,24 +77,29 @@ func readData(ctx context.Context, env *cli.Env, name string) ([]byte, error) {
 // readInput reads a file, or standard input for the name "-", until it ends or ctx does. For more than limit bytes, it
 // returns an error with the text tooLong.
 func readInput(ctx context.Context, env *cli.Env, name string, limit int64, tooLong string) ([]byte, error) {
-	return cli.UntilInterrupt(ctx, func() ([]byte, error) {
+	return parseInput(ctx, env, name, limit, tooLong, io.ReadAll)
+}
+
+// parseInput works like readInput, but lets parse read the input.
+func parseInput[T any](ctx context.Context, env *cli.Env, name string, limit int64, tooLong string, parse func(io.Reader) (T, error)) (T, error) {
+	return cli.UntilInterrupt(ctx, func() (none T, _ error) {
 		from := env.Stdin
 		if name != "-" {
 			file, err := os.Open(name)
 			if err != nil {
-				return nil, err
+				return none, err
 			}
 			defer file.Close()
 			if info, err := file.Stat(); err == nil && info.Size() > limit {
-				return nil, errors.New(tooLong)
+				return none, errors.New(tooLong)
 			}
 			from = file
 		}
-		data, err := io.ReadAll(io.LimitReader(from, limit+1))
-		if err == nil && int64(len(data)) > limit {
+		parsed, err := parse(http.MaxBytesReader(nil, io.NopCloser(from), limit))
+		if _, exceeded := errors.AsType[*http.MaxBytesError](err); exceeded {
 			err = errors.New(tooLong)
 		}
-		return data, err
+		return parsed, err
 	})
 }
 

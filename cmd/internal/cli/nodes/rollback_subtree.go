@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/rollback"
+	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/history"
@@ -40,6 +41,7 @@ type rollbackJSON struct {
 }
 
 func (s *subtreeRollback) run(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.Client) error {
+	gcpacer.FollowData()
 	r, err := rollback.Prepare(ctx, c, s.point)
 	if err == nil {
 		err = r.Refusal(s.allowNewReaders, protection.AllowFlag)

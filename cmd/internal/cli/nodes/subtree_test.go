@@ -79,8 +79,8 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 			}
 			var text bytes.Buffer
 			err = all.WriteYAML(&text)
-			read, failed := subtree.ParseFile("file", text.Bytes(), 0)
-			return len(read) - 1, errors.Join(err, failed) // without the parent /
+			read, failed := subtree.ParseFile("file", &text, 0)
+			return len(read.Nodes) - 1, errors.Join(err, failed) // without the parent /
 		})
 		command("setacl", 0, func(ctx context.Context) (int, error) {
 			return 0, aclChange{client: k, acl: sdk.OpenACL(), working: sdk.OpenACL()}.run(ctx, "/big")

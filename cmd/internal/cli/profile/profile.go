@@ -95,7 +95,7 @@ func read(file string) (Profile, error) {
 	var document yaml.Node
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	if err = decoder.Decode(&document); err == nil {
-		err = parse.NewYAMLBound(text).Prepare(&document)
+		err = parse.NewYAMLBound(len(text)).Prepare(&document)
 	}
 	if err == nil {
 		err = document.Decode(&p.Values)

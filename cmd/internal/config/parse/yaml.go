@@ -16,7 +16,7 @@ func YAMLDocument(text string) (*yaml.Node, error) {
 	if document == nil {
 		return nil, err
 	}
-	return document, NewYAMLBound(text).Prepare(document)
+	return document, NewYAMLBound(len(text)).Prepare(document)
 }
 
 // BoundedYAML returns a text with the same document, which a yaml.Decoder reads in linear time. It has other line numbers
@@ -26,7 +26,7 @@ func BoundedYAML(text string) (string, error) {
 	if document == nil {
 		return text, err
 	}
-	bound := NewYAMLBound(text)
+	bound := NewYAMLBound(len(text))
 	if err := bound.Prepare(document); err != nil || !bound.split {
 		return text, err
 	}

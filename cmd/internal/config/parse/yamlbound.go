@@ -27,9 +27,9 @@ type YAMLBound struct {
 // extent holds the bytes and the levels of a value with its aliases expanded.
 type extent struct{ size, depth int }
 
-// NewYAMLBound returns the bound for a text.
-func NewYAMLBound(text string) *YAMLBound {
-	return &YAMLBound{room: aliasFactor*len(text) + aliasBytes, anchors: make(map[*yaml.Node]extent)}
+// NewYAMLBound returns the bound for a text of so many bytes.
+func NewYAMLBound(size int) *YAMLBound {
+	return &YAMLBound{room: aliasFactor*size + aliasBytes, anchors: make(map[*yaml.Node]extent)}
 }
 
 // Prepare refuses a document that is too deep or that its aliases make too large. It splits each large mapping into small

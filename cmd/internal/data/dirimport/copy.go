@@ -39,7 +39,7 @@ func CheckRoot(root string) error {
 }
 
 // ReadTree reads a subtree at one instant, with all writes that were acknowledged before. The caller looks at the Doubt.
-func ReadTree(ctx context.Context, c Session, root string, recursive bool, progress subtree.Progress) (*subtree.Snapshot, error) {
+func ReadTree(ctx context.Context, c Session, root string, extent subtree.Extent, progress subtree.Progress) (*subtree.Snapshot, error) {
 	defer timeout.Pause(ctx)()
 	cluster, err := Open(ctx, c, progress)
 	if err == nil {
@@ -48,7 +48,8 @@ func ReadTree(ctx context.Context, c Session, root string, recursive bool, progr
 	if err != nil {
 		return nil, err
 	}
-	s, err := cluster.ReadAtOnce(ctx, root, subtree.Extent{OnlyRoot: !recursive, Limited: true})
+	extent.Limited = true
+	s, err := cluster.ReadAtOnce(ctx, root, extent)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +71,7 @@ func (im *Import) readOriginals(ctx context.Context) (err error) {
 	if cp.Move { // the transaction checks that no node has changed
 		cp.snapshot, err = im.cluster.Read(ctx, cp.From, subtree.Extent{Limited: true})
 	} else {
-		cp.snapshot, err = ReadTree(ctx, cmp.Or(cp.Client, im.Client), cp.From, cp.Recursive, im.Progress)
+		cp.snapshot, err = ReadTree(ctx, cmp.Or(cp.Client, im.Client), cp.From, subtree.Extent{OnlyRoot: !cp.Recursive}, im.Progress)
 	}
 	if errors.Is(err, sdk.CodeNoNode) && cp.Move {
 		return fmt.Errorf("%w; if an earlier move got no answer, look at %s", err, im.Root)

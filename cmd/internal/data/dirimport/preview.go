@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -71,8 +72,9 @@ type Difference struct {
 	Diff   string `json:"diff,omitempty"`
 }
 
-// Compare lists the differences between two subtrees, and counts the ephemeral nodes, which it leaves out.
-func Compare(first, second *subtree.Snapshot) (list []Difference, ephemerals int) {
+// Compare yields the differences between two subtrees, and counts the ephemeral nodes, which it leaves out. It makes each
+// diff only when the caller asks for it, because the diffs together can be larger than both subtrees.
+func Compare(first, second *subtree.Snapshot) (differences iter.Seq[Difference], ephemerals int) {
 	pairs := make(map[string][2]*subtree.Live) // by the path in first
 	for side, s := range []*subtree.Snapshot{first, second} {
 		for i, n := range s.Nodes {
@@ -84,22 +86,22 @@ func Compare(first, second *subtree.Snapshot) (list []Difference, ephemerals int
 			}
 		}
 	}
-	list = []Difference{}
-	for _, path := range slices.SortedFunc(maps.Keys(pairs), subtree.ComparePaths) {
-		a, b := pairs[path][0], pairs[path][1]
-		d := Difference{First: path, Second: subtree.Rebase(path, first.Root, second.Root)}
-		if a == nil {
-			d.First = ""
-		} else if b == nil {
-			d.Second = ""
-		} else {
-			d.describe(a, b)
+	return func(yield func(Difference) bool) {
+		for _, path := range slices.SortedFunc(maps.Keys(pairs), subtree.ComparePaths) {
+			a, b := pairs[path][0], pairs[path][1]
+			d := Difference{First: path, Second: subtree.Rebase(path, first.Root, second.Root)}
+			if a == nil {
+				d.First = ""
+			} else if b == nil {
+				d.Second = ""
+			} else {
+				d.describe(a, b)
+			}
+			if (a == nil || b == nil || d.Diff != "") && !yield(d) {
+				return
+			}
 		}
-		if a == nil || b == nil || d.Diff != "" {
-			list = append(list, d)
-		}
-	}
-	return list, ephemerals
+	}, ephemerals
 }
 
 // differInKind ignores which of two parents is a container, because in etcd that depends on the order of the writes.

@@ -50,6 +50,8 @@ func (im *Import) readPair(ctx context.Context, p *pair) (err error) {
 	}
 	if p.source == nil && p.live != nil {
 		p.excluded = im.excludes(p.path, p.live.Data == nil || p.live.Stat.NumChildren > 0)
+	} else if p.live != nil {
+		p.live.ShareData(p.source.data)
 	}
 	var names []string
 	if p.live != nil && p.live.Stat.NumChildren > 0 && !p.excluded {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // The kinds of guards. Export files have these words.
@@ -74,14 +73,13 @@ func WriteComments(out io.Writer, guards []Guard) error {
 }
 
 // OfFile returns the guards that an export file names, in its comments or in its nodes. It skips all other comments.
-func OfFile(file []byte, nodes []subtree.Node) (guards []Guard) {
-	for i := range nodes {
-		for path, name := range nodes[i].Spaces {
+func OfFile(file subtree.File) (guards []Guard) {
+	for i := range file.Nodes {
+		for path, name := range file.Nodes[i].Spaces {
 			guards = append(guards, Guard{Kind: kindSpace, Name: name, Path: path})
 		}
 	}
-	text, _ := textfile.Decode("", file) // the parser of the nodes reports this error
-	for line := range strings.Lines(text) {
+	for _, line := range file.Comments {
 		var g Guard
 		value, found := strings.CutPrefix(line, commentStart)
 		if found && json.Unmarshal([]byte(value), &g) == nil && g.String() != "" && sdk.ValidatePath(g.Path) == nil {

@@ -69,6 +69,13 @@ func (n *Live) IsTransient() bool {
 	return n.Stat.EphemeralOwner != 0 || n.Lease != 0 && n.Stat.NumChildren == 0
 }
 
+// ShareData makes the node refer to data if that equals its own, so that the memory holds the bytes once.
+func (n *Live) ShareData(data []byte) {
+	if SameData(n.Data, data) {
+		n.Data = data
+	}
+}
+
 // Get reads a node. It returns nil if there is none.
 func (c *Cluster) Get(ctx context.Context, path string) (*Live, error) {
 	defer c.Progress.Add("read", 1)

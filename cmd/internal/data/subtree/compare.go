@@ -116,6 +116,8 @@ func readPairs(ctx context.Context, cluster *Cluster, pairs []*pair) error {
 		}
 		if p.live != nil && p.copied == nil {
 			p.live.Data = nil
+		} else if p.live != nil {
+			p.live.ShareData(p.copied.Data)
 		}
 		return none, err
 	})

@@ -37,6 +37,8 @@ func (p Progress) Add(verb string, nodes int) {
 type Extent struct {
 	OnlyRoot bool
 	Limited  bool // fail beyond 65,000 nodes, which a transaction can check, or beyond 1 GiB
+
+	Like *Snapshot // if set, a node shares the memory of its data with an equal node at the same place there
 }
 
 // Snapshot holds the nodes of a subtree, parents first.
@@ -95,6 +97,12 @@ func (c *Cluster) Read(ctx context.Context, root string, extent Extent) (s *Snap
 		n, err := c.Get(ctx, path)
 		if n == nil {
 			return nil, err
+		}
+		if like := extent.Like; like != nil {
+			i, found := slices.BinarySearchFunc(like.Paths, Rebase(path, root, like.Root), ComparePaths)
+			if found && like.Nodes[i] != nil {
+				n.ShareData(like.Nodes[i].Data)
+			}
 		}
 		return n, count(0, len(n.Data), nil)
 	})
@@ -175,7 +183,9 @@ func (c *Cluster) confirm(ctx context.Context, s *Snapshot, onlyRoot bool, chang
 				s.Doubt, changed[path] = fmt.Errorf("%w, as at %s", errKeepsChanging, path), true
 				continue
 			}
+			earlier := n.Data
 			n.Data, n.Stat = now.Data, now.Stat
+			n.ShareData(earlier)
 		}
 	}
 	if s.Root != "/" || onlyRoot { // a snapshot of / lacks that node, so nothing above has counted its children

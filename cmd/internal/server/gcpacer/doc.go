@@ -7,6 +7,7 @@
 // while the server is idle, it also returns the unused heap to the operating system. It does neither if GOGC is set.
 //
 // The NATS frontend has the opposite heap, small and with much garbage, and calls [MakeRoom] and [Release].
+// Commands that hold a subtree call [FollowData].
 //
 // The package does not decide how much memory a server may use. Package memlimit does, and the pacer only calls it at
 // regular intervals. Near that limit Go collects earlier than the GC percent says.

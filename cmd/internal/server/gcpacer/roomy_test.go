@@ -9,3 +9,10 @@ func TestOnlyASmallBusyHeapGetsRoom(t *testing.T) {
 		}
 	}
 }
+
+func TestDataOfACommandGetsLittleRoom(t *testing.T) {
+	const live = 256 << 20
+	if data, pointers := dataPercent(live, 1<<20), dataPercent(live, live); data > 25 || pointers < 100 {
+		t.Errorf("a heap of data may grow by %d%%, and a heap of pointers by %d%%", data, pointers)
+	}
+}

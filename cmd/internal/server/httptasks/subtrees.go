@@ -1,6 +1,7 @@
 package httptasks
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -117,18 +118,18 @@ func (Subtrees) Export(ctx context.Context, c http.Caller, options http.ExportOp
 
 // Import implements http.Subtrees.
 func (Subtrees) Import(ctx context.Context, c http.Caller, text []byte, options http.WriteOptions) (*http.Plan, error) {
-	nodes, err := subtree.ParseFile("the file", text, http.MaxFile)
+	file, err := subtree.ParseFile("the file", bytes.NewReader(text), http.MaxFile)
 	if err != nil {
 		return nil, explain(err)
 	}
-	if len(nodes) > maxNodes+sdk.MaxPutParents { // the largest export fits with its parents
+	if len(file.Nodes) > maxNodes+sdk.MaxPutParents { // the largest export fits with its parents
 		return nil, errTooLarge
 	}
 	cluster, err := open(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := cluster.Plan(ctx, nodes, subtree.Options{OnlyNew: !options.Overwrite, Guarded: true, KeepPrivate: true})
+	plan, err := cluster.Plan(ctx, file.Nodes, subtree.Options{OnlyNew: !options.Overwrite, Guarded: true, KeepPrivate: true})
 	if err != nil {
 		return nil, explain(err)
 	}
@@ -139,7 +140,7 @@ func (Subtrees) Import(ctx context.Context, c http.Caller, text []byte, options 
 			return nil, explain(err)
 		}
 	}
-	readers, err := protection.Lost(ctx, &session{caller: c}, protection.OfFile(text, nodes), plan.Copies)
+	readers, err := protection.Lost(ctx, &session{caller: c}, protection.OfFile(file), plan.Copies)
 	if err != nil {
 		return nil, explain(err)
 	}
