@@ -4,7 +4,8 @@
 // buffer, so a slow client costs no memory. A watcher that begins in the past, or falls behind the hub's events, reads from
 // the server's history. So do the watchers of a large revision.
 //
-// The caller runs Hub.Run, which is the only goroutine. One lock guards the hub and its subscribers.
+// The caller runs Hub.Run, which is the only goroutine beside the timers of large groups. One lock guards the hub and
+// its subscribers.
 package events
 
 import (

@@ -112,7 +112,10 @@ func TestWatchersGetEachEventOnceFromTheFeedOrTheHistory(t *testing.T) {
 			take := func() {
 				batch, _ := subscriber.Next(ctx)
 				for _, e := range batch.Events {
-					if got[batch.Watcher] = append(got[batch.Watcher], e.Key.Modified); e.Previous.Data == nil {
+					for _, w := range batch.Watchers {
+						got[w] = append(got[w], e.Key.Modified)
+					}
+					if e.Previous.Data == nil {
 						t.Fatalf("seed %d: revision %d lacks its previous data", seed, e.Key.Modified)
 					}
 				}

@@ -4,10 +4,10 @@ import "github.com/grove-coordination/grove/sdk"
 
 // index finds the watchers of a key. Its cost grows with the number of different ranges only if they are not prefixes.
 type index struct {
-	single   map[string]watcherSet // by key
-	prefixes map[string]watcherSet
+	single   map[string]*group // by key
+	prefixes map[string]*group
 	lengths  map[int]int // how many of the prefixes have each length
-	ranges   map[sdk.KeySpan]watcherSet
+	ranges   map[sdk.KeySpan]*group
 	count    int64
 }
 
@@ -15,7 +15,7 @@ type watcherSet map[*Watcher]struct{}
 
 func (x *index) add(w *Watcher) {
 	if x.single == nil {
-		x.single, x.prefixes, x.lengths, x.ranges = map[string]watcherSet{}, map[string]watcherSet{}, map[int]int{}, map[sdk.KeySpan]watcherSet{}
+		x.single, x.prefixes, x.lengths, x.ranges = map[string]*group{}, map[string]*group{}, map[int]int{}, map[sdk.KeySpan]*group{}
 	}
 	switch x.count++; {
 	case w.span.Single():
@@ -42,15 +42,16 @@ func (x *index) remove(w *Watcher) {
 	}
 }
 
-func join[K comparable](sets map[K]watcherSet, key K, w *Watcher) {
+func join[K comparable](sets map[K]*group, key K, w *Watcher) {
 	if sets[key] == nil {
-		sets[key] = watcherSet{}
+		sets[key] = &group{hub: w.owner.hub, watchers: watcherSet{}}
 	}
-	sets[key][w] = struct{}{}
+	sets[key].watchers[w] = struct{}{}
 }
 
-func leave[K comparable](sets map[K]watcherSet, key K, w *Watcher) {
-	if delete(sets[key], w); len(sets[key]) == 0 {
+func leave[K comparable](sets map[K]*group, key K, w *Watcher) {
+	delete(sets[key].watchers, w)
+	if len(sets[key].watchers) == 0 {
 		delete(sets, key)
 	}
 }
@@ -69,14 +70,6 @@ func (x *index) notify(key string, revision int64) {
 	for span, set := range x.ranges {
 		if span.Has(key) {
 			set.notify(revision)
-		}
-	}
-}
-
-func (s watcherSet) notify(revision int64) {
-	for w := range s {
-		if w.next == 0 && revision >= w.start {
-			w.fallBehind(revision)
 		}
 	}
 }

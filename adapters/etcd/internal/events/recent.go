@@ -23,6 +23,12 @@ const (
 	batchScanned = 1 << 14 // events that were looked at
 )
 
+// Watchers share only a small batch: the memory that a subscriber reserves for a large batch ends with the first response.
+const (
+	sharedBytes    = 48 << 10
+	sharedWatchers = 1024 // the subscriber does nothing else until it has served them
+)
+
 // revision is one transaction that has changed keys.
 type revision struct {
 	number int64

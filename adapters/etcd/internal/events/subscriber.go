@@ -31,15 +31,15 @@ type Watcher struct {
 	past  bool  // it begins in the past, and only the history knows whether that was compacted
 }
 
-// Batch has the next events of a watcher, which are all up to Revision. If Compacted is not 0, the events that the watcher
-// needs are gone, and that is the oldest revision from which another can start.
+// Batch has the next events of some watchers of one span, which are all up to Revision. If Compacted is not 0, the events
+// that the watcher needs are gone, and that is the oldest revision from which another can start.
 type Batch struct {
-	Watcher   *Watcher // nil if no watcher was behind
+	Watchers  []*Watcher // none if no watcher was behind; several only if Compacted and Offset are 0
 	Events    []sdk.KeyEvent
 	Revision  int64
 	Compacted int64
 	Offset    int64 // unless it is 0, Revision has more events, which Subscriber.Rest returns
-	Public    bool  // the events are newer than the watcher, and everyone could read their keys
+	Public    bool  // the events are newer than the watchers, and everyone could read their keys
 }
 
 // Subscribe returns a subscriber, which must be closed.
@@ -88,6 +88,9 @@ func (s *Subscriber) Cancel(w *Watcher) {
 		delete(s.watchers, w)
 		s.hub.watchers.remove(w)
 	}
+	if w.next != 0 { // its group no longer wakes the subscriber, for which Behind is still true
+		signal(s.wake)
+	}
 }
 
 // Close removes the subscriber and its watchers.
@@ -101,9 +104,11 @@ func (s *Subscriber) Close() {
 }
 
 func (w *Watcher) fallBehind(next int64) {
-	w.next, w.owner.behind = next, append(w.owner.behind, w)
+	w.enqueue(next)
 	signal(w.owner.wake)
 }
+
+func (w *Watcher) enqueue(next int64) { w.next, w.owner.behind = next, append(w.owner.behind, w) }
 
 func signal(wake chan<- struct{}) {
 	select {
@@ -112,8 +117,9 @@ func signal(wake chan<- struct{}) {
 	}
 }
 
-// Next returns a batch, possibly without events, for the watcher that has waited longest. The caller must read the rest of
-// its revision, cancel a watcher whose batch is compacted, and close the subscriber after an error.
+// Next returns a batch, possibly without events, for the watcher that has waited longest, and those behind it that lack the
+// same events. The caller must read the rest of its revision, cancel a watcher whose batch is compacted, and close the
+// subscriber after an error.
 func (s *Subscriber) Next(ctx context.Context) (Batch, error) {
 	w := s.take()
 	if w == nil {
@@ -149,8 +155,8 @@ func (s *Subscriber) Next(ctx context.Context) (Batch, error) {
 
 // Rest returns the next events of the revision within which a batch has ended.
 func (s *Subscriber) Rest(ctx context.Context, before Batch) (Batch, error) {
-	batch := Batch{Watcher: before.Watcher, Revision: before.Revision}
-	history, err := s.readHistory(ctx, batch.Watcher.span, batch.Revision, before.Offset)
+	batch := Batch{Watchers: before.Watchers, Revision: before.Revision}
+	history, err := s.readHistory(ctx, batch.Watchers[0].span, batch.Revision, before.Offset)
 	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](err); ok {
 		batch.Compacted = compacted.Floor
 		return batch, nil
@@ -198,16 +204,40 @@ func (s *Subscriber) readRecent(w *Watcher) (_ Batch, from int64, lacks int) {
 	s.hub.mu.RLock()
 	defer s.hub.mu.RUnlock()
 	if w.past || w.next < s.hub.recent.first {
-		return Batch{Watcher: w, Revision: s.hub.revision}, w.next, 0
+		return Batch{Watchers: []*Watcher{w}, Revision: s.hub.revision}, w.next, 0
 	}
 	events, bytes, last := s.hub.recent.read(w.span, w.next, s.hub.revision)
 	bytes += len(events) * MessageBytes
 	if s.Memory != nil && !s.Memory.TryReserve(bytes) {
 		return Batch{}, 0, bytes
 	}
-	public := w.next > max(s.hub.private, w.added)
-	s.advance(w, last)
-	return Batch{Watcher: w, Events: events, Revision: last, Public: public}, 0, 0
+	batch := Batch{Watchers: []*Watcher{w}, Events: events, Revision: last, Public: w.next > s.hub.private}
+	if bytes <= sharedBytes {
+		batch.Watchers = s.takeAlike(batch.Watchers)
+	}
+	for _, w := range batch.Watchers {
+		batch.Public = batch.Public && w.next > w.added
+		s.advance(w, last)
+	}
+	return batch, 0, 0
+}
+
+// takeAlike appends the next watchers while they lack the same events as the first. The caller holds the hub's lock.
+func (s *Subscriber) takeAlike(taken []*Watcher) []*Watcher {
+	for len(s.behind) > 0 && len(taken) < sharedWatchers {
+		w := s.behind[0]
+		if _, ok := s.watchers[w]; !ok || w.past || w.next != taken[0].next || w.span != taken[0].span {
+			break
+		}
+		taken, s.behind[0], s.behind = append(taken, w), nil, s.behind[1:]
+	}
+	if len(s.behind) == 0 { // the token is needless, and would end the next rest of a group early
+		select {
+		case <-s.wake:
+		default:
+		}
+	}
+	return taken
 }
 
 // advance notes that a watcher has got its events up to a revision. The caller holds the hub's lock.

@@ -3,6 +3,7 @@ package watch
 import (
 	"context"
 	"errors"
+	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -11,13 +12,13 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// In this file, unsent is the watcher whose batch the stream has taken and not sent yet, or nil.
+// In this file, unsent has the watchers whose batch the stream has taken and not sent yet.
 
 // keptReads is the number of events for whose check a stream keeps the memory.
 const keptReads = 16
 
 // dropForbidden cancels the watchers whose keys the caller may no longer read.
-func (s *stream) dropForbidden(ctx context.Context, unsent *events.Watcher) error {
+func (s *stream) dropForbidden(ctx context.Context, unsent []*events.Watcher) error {
 	if s.rights == s.caller.Rights() {
 		return nil
 	}
@@ -54,9 +55,19 @@ func (s *stream) checkEvents(ctx context.Context, batch *events.Batch) error {
 	return err
 }
 
+// refuseAll works like refuse for the watchers of a batch.
+func (s *stream) refuseAll(ctx context.Context, unsent []*events.Watcher, why error) error {
+	for _, position := range unsent {
+		if err := s.refuse(ctx, s.watchers[position], why, unsent); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // refuse cancels a watcher whose caller may not see its keys, or not at those revisions. It returns any other reason as the
 // error of the stream.
-func (s *stream) refuse(ctx context.Context, w *watcher, why error, unsent *events.Watcher) error {
+func (s *stream) refuse(ctx context.Context, w *watcher, why error, unsent []*events.Watcher) error {
 	response := &pb.WatchResponse{Header: s.Cluster.Header(s.Hub.Revision()), WatchId: w.id, Canceled: true}
 	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](why); ok {
 		response.CompactRevision = compacted.Floor + 1
@@ -74,7 +85,7 @@ func (s *stream) refuse(ctx context.Context, w *watcher, why error, unsent *even
 
 // endForLogin returns the error that makes a client log in and resume its watchers, or nil if no login is due. A quiet
 // watcher would resume from a revision that may be compacted by now. Such a one first gets its progress.
-func (s *stream) endForLogin(ctx context.Context, unsent *events.Watcher) error {
+func (s *stream) endForLogin(ctx context.Context, unsent []*events.Watcher) error {
 	due := s.opening.LoginDue(ctx)
 	if due == nil {
 		return nil
@@ -85,7 +96,7 @@ func (s *stream) endForLogin(ctx context.Context, unsent *events.Watcher) error 
 	}
 	for position, w := range s.watchers {
 		revision, ok := s.subscriber.Progress(position)
-		if !ok || position == unsent || w.resumes >= keys.Floor {
+		if !ok || w.resumes >= keys.Floor || slices.Contains(unsent, position) {
 			continue
 		}
 		if err := s.send(&pb.WatchResponse{Header: s.Cluster.Header(revision), WatchId: w.id}); err != nil {

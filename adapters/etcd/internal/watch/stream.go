@@ -3,18 +3,16 @@ package watch
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/events"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/kv"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -34,6 +32,7 @@ type stream struct {
 	opening    auth.Opening
 	rights     *auth.Rights // with which all watchers were checked last
 	send       func(*pb.WatchResponse) error
+	protobuf   bool // otherwise the gateway sends the responses as JSON
 	subscriber *events.Subscriber
 	byID       map[int64]*events.Watcher
 	watchers   map[*events.Watcher]*watcher
@@ -56,6 +55,7 @@ func newStream(ctx context.Context, s *Service, send func(*pb.WatchResponse) err
 	return &stream{
 		Service: s, call: client.CallOf(ctx), caller: caller, opening: caller.Opening(), rights: caller.Rights(), send: send,
 		subscriber: subscriber, byID: map[int64]*events.Watcher{}, watchers: map[*events.Watcher]*watcher{},
+		protobuf: grpc.ServerTransportStreamFromContext(ctx) != nil,
 	}
 }
 
@@ -141,45 +141,53 @@ func (s *stream) remove(id int64) {
 	delete(s.byID, id)
 }
 
-// deliver sends the next batch of events.
+// deliver sends the next batch of events. Its watchers have the same keys, so one check after the read holds for all.
 func (s *stream) deliver(ctx context.Context) error {
 	defer s.call.Unreserve()
 	batch, err := s.subscriber.Next(ctx)
-	if err != nil || batch.Watcher == nil {
+	if err != nil || len(batch.Watchers) == 0 {
 		return store.Failure(err)
 	}
-	err = s.subscriber.Memory.Reserve(ctx, s.watchers[batch.Watcher].responseBytes(batch.Events))
+	err = s.subscriber.Memory.Reserve(ctx, s.watchers[batch.Watchers[0]].responseBytes(batch.Events))
 	if err != nil {
 		return err
 	}
 	if err := s.caller.CatchUp(ctx); err != nil {
 		return err
 	}
-	if err := s.dropForbidden(ctx, batch.Watcher); err != nil {
+	if err := s.dropForbidden(ctx, batch.Watchers); err != nil {
 		return err
 	}
-	w := s.watchers[batch.Watcher]
-	if w == nil { // it has just lost its right
+	if s.watchers[batch.Watchers[0]] == nil { // they have just lost their right
 		return nil
 	}
-	return s.sendBatch(ctx, w, batch)
+	if err := s.checkEvents(ctx, &batch); err != nil {
+		return s.refuseAll(ctx, batch.Watchers, err)
+	}
+	var first prepared
+	for _, position := range batch.Watchers {
+		w := s.watchers[position]
+		if !first.suits(w) {
+			first = s.prepare(w, &batch)
+		}
+		if err := s.sendBatch(ctx, w, batch, &first); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // sendBatch sends a batch and the rest of its revision. If the client has no memory for one response, it gets fragments even
 // if it has not asked for them.
-func (s *stream) sendBatch(ctx context.Context, w *watcher, batch events.Batch) (err error) {
-	served := batch.Watcher
-	if err := s.checkEvents(ctx, &batch); err != nil {
-		return s.refuse(ctx, w, err, served)
-	}
+func (s *stream) sendBatch(ctx context.Context, w *watcher, batch events.Batch, first *prepared) (err error) {
 	header, fragments, size := s.Cluster.Header(batch.Revision), w.request.GetFragment(), 0
-	pending := w.messages(batch.Events)
+	pending := first.messages
 	for batch.Offset > 0 {
 		if batch, err = s.subscriber.Rest(ctx, batch); err != nil {
 			return store.Failure(err)
 		}
 		if err := s.checkEvents(ctx, &batch); err != nil {
-			return s.refuse(ctx, w, err, served)
+			return s.refuseAll(ctx, batch.Watchers, err)
 		}
 		more := w.messages(batch.Events)
 		for _, event := range more {
@@ -206,25 +214,11 @@ func (s *stream) sendBatch(ctx context.Context, w *watcher, batch events.Batch) 
 	if fragments {
 		return s.sendFragments(response)
 	}
-	return s.send(response)
-}
-
-// messages returns the events that pass the filters of the watcher.
-func (w *watcher) messages(all []sdk.KeyEvent) []*mvccpb.Event {
-	messages := make([]*mvccpb.Event, 0, len(all))
-	for _, e := range all {
-		event, filter := &mvccpb.Event{Type: mvccpb.Event_PUT, Kv: kv.Message(&e.Key)}, pb.WatchCreateRequest_NOPUT
-		if e.Key.Writes == 0 {
-			event.Type, filter = mvccpb.Event_DELETE, pb.WatchCreateRequest_NODELETE
-		}
-		if w.request.GetPrevKv() {
-			event.PrevKv = kv.Message(e.Previous)
-		}
-		if !slices.Contains(w.request.GetFilters(), filter) {
-			messages = append(messages, event)
-		}
+	if first.encoded != nil {
+		response.Events = nil
+		response.ProtoReflect().SetUnknown(first.encoded) // the encoder copies those bytes
 	}
-	return messages
+	return s.send(response)
 }
 
 // sendFragments cuts a response into parts of about the size of the largest request.
