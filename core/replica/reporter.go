@@ -13,7 +13,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
-// reportInterval is the longest time for which a node asks the leader for no confirmation.
+// reportInterval is the time between two confirmations for which a node asks the leader.
 const reportInterval = 500 * time.Millisecond
 
 // reporter sends the reports of this node to the leader, and learns from the confirmations how recent its data are.
@@ -27,6 +27,8 @@ type reporter struct {
 
 	link   atomic.Pointer[leaderLink] // nil unless this node has a route to another one. Only the router sets it
 	wanted signal                     // a new route needs a confirmation
+
+	machineReported atomic.Pointer[time.Time] // when the machine has sent its last confirmed report
 
 	mu        sync.Mutex // guards all below
 	confirmed time.Time  // when the last confirmed report was sent
@@ -46,7 +48,12 @@ func (l *Log) Confirm(ctx context.Context, report []byte) error {
 	if len(report) > MaxRecord {
 		return ErrTooLarge
 	}
-	return l.reporter.confirm(ctx, report)
+	sent := time.Now()
+	err := l.reporter.confirm(ctx, report)
+	if err == nil {
+		l.reporter.machineReported.Store(&sent)
+	}
+	return err
 }
 
 // IsRecent reports whether this node has applied everything that the leader had applied 3 s ago, times Config.Scale.
@@ -70,7 +77,8 @@ func (r *reporter) run(ctx context.Context) {
 		case <-r.wanted:
 		case <-ticker.C:
 			ticker.Reset(sleep.ToNext(reportInterval))
-			if confirmed, _ := r.times(); time.Since(confirmed) < reportInterval-watchInterval {
+			// A machine with the same interval sends its next report at this very moment.
+			if last := r.machineReported.Load(); last != nil && time.Since(*last) < reportInterval+watchInterval {
 				continue
 			}
 		}

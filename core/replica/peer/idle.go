@@ -13,10 +13,13 @@ import (
 // After each commit timeout raft sends every follower a message without entries, also when it has nothing new to say. Those
 // messages cause most of the work of an idle cluster. A longer timeout would delay the commits that get no notice, and a
 // follower that catches up. So the pipeline delays only a message that repeats the last one when all entries are committed.
-// To raft that is a slow network. Heartbeats take another way.
+// To raft that is a slow network. Heartbeats take another way, and wait only to share a wakeup.
 
 // idleDelay is the longest delay from a message to its repeat. That is still sent, so that raft notices a broken connection.
 const idleDelay = 200 * time.Millisecond
+
+// maxHeartbeatGap is raft's longest time between two heartbeats with the default timeout.
+const maxHeartbeatGap = 100 * time.Millisecond
 
 // logEnd tells when the log of this node grows.
 type logEnd struct {
@@ -74,4 +77,14 @@ func (p *pipeline) delayRepeat(req *raft.AppendEntriesRequest) (outdated bool) {
 	case <-p.closed:
 	}
 	return false
+}
+
+// alignHeartbeat delays a heartbeat of raft until the members wake for their periodic work. Raft pauses for a random time
+// between heartbeats, up to a fifth of its timeout, and the delay never makes a pause longer than that.
+func (t *Transport) alignHeartbeat(f *earlyFollower, timeout time.Duration) {
+	gap := min(timeout/5, maxHeartbeatGap)
+	if last, wait := f.lastHeartbeat.Load(), sleep.ToNext(gap); last != nil && time.Since(*last)+wait <= gap {
+		sleep.For(t.ctx, wait)
+	}
+	f.lastHeartbeat.Store(new(time.Now()))
 }

@@ -173,7 +173,7 @@ func (t *Transport) sendHeartbeats(ctx context.Context, term uint64, to raft.Ser
 		case <-wanted:
 		}
 		heartbeat := t.appendHeader(term)
-		_ = t.AppendEntries(to.ID, to.Address, &heartbeat, new(raft.AppendEntriesResponse)) // raft logs the failure of its next one
+		_ = t.appendNow(to.ID, to.Address, &heartbeat, new(raft.AppendEntriesResponse)) // raft logs the failure of its next one
 	}
 }
 
