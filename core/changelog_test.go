@@ -580,7 +580,7 @@ func checkSharedDisk(t *testing.T, cipher disk.Cipher, wait time.Duration) {
 	cfg := smallPast(t)
 	cfg.FeedDiskBytes, cfg.MinFree, cfg.Disk, cfg.Cipher = 1<<20, 1<<20, blockDisk{disktest.New(), 1<<20 + usable}, cipher
 	m := newPastModel(t, openNode(t, cfg), 1)
-	for range 150 {
+	for range 300 {
 		m.write(putData("/a", m.noise(4000)))
 	}
 	time.Sleep(wait)

@@ -21,6 +21,7 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/simnet"
+	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -293,6 +294,116 @@ func TestServerKeepsRevisionsLikeTheModel(t *testing.T) {
 			}
 			if found := n.Integrity(); found.Found > 0 {
 				t.Errorf("seed %d: %+v", seed, found)
+			}
+		})
+	}
+}
+
+// writeLarge changes a few keys whose values the events mostly defer.
+func (m *pastModel) writeLarge(count int) {
+	for range count {
+		key, size := fmt.Sprint("/a/", m.random.IntN(5)), []int{0, 1024, 1025, 5000, 20_000}[m.random.IntN(5)]
+		switch m.random.IntN(10) {
+		case 0:
+			m.write(sdk.KeyStep{Kind: sdk.KeyDelete, Span: sdk.KeySpan{Start: key}})
+		case 1:
+			m.write(sdk.KeyStep{Kind: sdk.KeyDelete, Span: sdk.KeyPrefix("/a/")})
+		case 2:
+			m.write(putData(key, m.noise(size)), putData(fmt.Sprint("/c/", m.random.IntN(20)), m.noise(20_000)))
+		case 3: // the same value again
+			m.write(putData(key, append([]byte{}, m.states[m.revision()][key].Data...)))
+		default:
+			m.write(putData(key, m.noise(size)))
+		}
+	}
+}
+
+// Large values stay right through power cuts, compactions, changes of the key, and a quota that drops the oldest files.
+func TestDeferredValuesAreLikeTheModel(t *testing.T) {
+	for seed := range uint64(4) {
+		simulate(t, func(t *testing.T) {
+			cfg := smallPast(t)
+			cfg.FeedDiskBytes = 256 << 10
+			n := openNode(t, cfg)
+			awaitLevel(t, n)
+			m := newPastModel(t, n, seed)
+			trimmed := false
+			for round := range 16 {
+				m.writeLarge(m.random.IntN(50))
+				switch kind := m.random.IntN(4); {
+				case round > 11 && kind < 2:
+					m.compact(m.compacted + m.random.Int64N(m.revision()-m.compacted+1))
+				case kind == 1:
+					m.snapshotNow(n)
+					cfg.Cipher = []testKeys{{"a", "b"}, {"b", "a"}}[m.random.IntN(2)]
+					n = reopen(t, n, cfg)
+				case kind == 2:
+					kill(t, n)
+					n = openNode(t, cfg)
+				case kind == 3:
+					m.snapshotNow(n)
+					synced := pastFiles(cfg.Dir)
+					m.writeLarge(10)
+					kill(t, n)
+					for _, path := range pastFiles(cfg.Dir) {
+						if !slices.Contains(synced, path) {
+							rewrite(t, path, func(b []byte) []byte { return b[:m.random.IntN(len(b))] })
+						}
+					}
+					n = openNode(t, cfg)
+				}
+				m.connect(n)
+				time.Sleep(2 * time.Second) // the writer keeps the quota
+				status := pastStatus(t, n)
+				if status.Floor == max(m.compacted, 1) && !trimmed {
+					m.check(n)
+				} else if status.Floor > m.compacted && status.HistoryBytes < cfg.KeyHistoryBytes/2 {
+					t.Fatalf("seed %d: revisions are lost below the quota: %+v", seed, status)
+				}
+				trimmed = trimmed || status.Floor > max(m.compacted, 1)
+				m.wantKeys(n, everyKey, status.Floor, 100)
+				if status.Floor < m.revision() {
+					m.wantEvents(n, everyKey, status.Floor+1)
+				}
+				if found := n.Integrity(); found.Found > 0 {
+					t.Fatalf("seed %d: %+v", seed, found)
+				}
+			}
+			if !trimmed {
+				t.Errorf("seed %d has not reached the quota", seed)
+			}
+		})
+	}
+}
+
+// The last release needs whole events, and feed.details asks for all previous data.
+func TestEachFolderHasALargeValueOnce(t *testing.T) {
+	const puts, keys, size = 40, 10, 64 << 10 // no block has a key twice, so compression finds nothing
+	for _, c := range []struct {
+		level              feature.Level
+		details            bool
+		changes, revisions int64 // the values in each folder
+	}{{FeatureLevel, false, 40, 30}, {FeatureLevel, true, 70, 30}, {feature.Floor, false, 40, 70}} {
+		simulate(t, func(t *testing.T) {
+			cfg := Config{ID: "n1", Dir: t.TempDir(), MinFree: 1, FeedDiskBytes: 1 << 30, Feed: feed.Limits{Bytes: 1 << 10, Details: c.details}}
+			n := openNode(t, cfg)
+			awaitLevel(t, n)
+			m := newPastModel(t, n, 1)
+			n.store.Update(func(m *fsm.Machine) { m.Level = c.level })
+			for i := range puts {
+				m.write(putData(fmt.Sprint("/key", i%keys), m.noise(size)))
+				synctest.Wait()
+			}
+			m.snapshotNow(n)
+			for folder, want := range map[string]int64{"changes": c.changes, "revisions": c.revisions} {
+				if got := bytesIn(cfg.Dir, folder); got/size != want {
+					t.Errorf("%+v: %s has %d values", c, folder, got/size)
+				}
+			}
+			m.check(n)
+			second := mustReadAll(t, n, sdk.Following{Paths: []string{"/past/key0"}, Details: true})[1].Changes[0]
+			if !bytes.Equal(second.Data, m.states[2+keys]["/key0"].Data) || (second.Previous != nil) != c.details {
+				t.Errorf("%+v: the change log has another change", c)
 			}
 		})
 	}
@@ -668,7 +779,7 @@ func TestWritesDoNotWaitForTheFilesOfRevisions(t *testing.T) {
 		m.compact(m.revision())
 		synctest.Wait()
 		must(t, os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600))
-		for range 24 { // more than memory keeps for the disk
+		for range 48 { // more than memory keeps for the disk
 			m.write(putData("/a/0", bytes.Repeat(m.noise(100), 1000)))
 		}
 		synctest.Wait() // the fetcher finds that no member has the dropped revisions

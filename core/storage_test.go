@@ -264,9 +264,9 @@ func TestBusyTeamDropsOnlyItsOwnRevisions(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			synctest.Wait()
 		}
-		write(w.as("bill"), "/apps/blue/keys", 6)
+		write(w.as("bill"), "/apps/blue/keys", 12)
 		before := w.storedBy("blue", usage.RevisionBytes)
-		write(w.as("ruby"), "/apps/red/keys", 80)
+		write(w.as("ruby"), "/apps/red/keys", 160)
 		red, blue := w.storedBy("red", usage.RevisionBytes), w.storedBy("blue", usage.RevisionBytes)
 		if blue.Amount != before.Amount || blue.Amount < 60_000 || !red.NearLimit() || w.node.Vitals().KeyHistoryDropped == 0 {
 			t.Errorf("red has %+v, and blue %+v after %+v", red, blue, before)

@@ -652,7 +652,7 @@ func TestRevisionsOfASharedRootCountBySpace(t *testing.T) {
 			}
 		}
 		ruby, bill := w.as("ruby"), w.as("bill")
-		for range 70 {
+		for range 140 {
 			put(bill, "/blue/a", 3000)
 			put(ruby, "/red/a", 9000)
 		}

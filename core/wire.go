@@ -124,7 +124,7 @@ func (n *Node) wireChanges() {
 	})
 	n.changes = changelog.New(changelog.Config{
 		Disk: files, Bytes: cfg.FeedDiskBytes, Age: cfg.FeedDiskAge, Store: n.store, Now: cfg.now, Logger: n.logger,
-		Capacity: cfg.Feed.Capacity, Retain: func(w *feed.Window) { n.backpressure.BeforeBatch(w) },
+		Capacity: cfg.Feed.Capacity, Details: cfg.Feed.Details, Retain: func(w *feed.Window) { n.backpressure.BeforeBatch(w) },
 	})
 	n.revisions = revisions.New(revisions.Config{
 		Disk: files, Bytes: cfg.KeyHistoryBytes, Capacity: cfg.Feed.Capacity, Started: cfg.now(),

@@ -179,9 +179,9 @@ type Following struct {
 	Paths []string     // patterns of [ParseGlob], of which one must fit; none: every path
 	Kinds []ChangeKind // none: every kind
 
-	// Details asks for Transaction.Writer and Change.Previous. A server knows them only with the key feed.details, and only
-	// for transactions that it has applied itself: not for those that it has loaded from a snapshot. It always
-	// knows the previous values of a counted subtree, up to 8 MiB of them in one transaction.
+	// Details asks for Transaction.Writer and Change.Previous. A server knows them only with the key feed.details, and not
+	// for transactions that it has loaded from a snapshot. It always knows up to 8 MiB of a transaction's previous values in
+	// a counted subtree, but without that key its files keep none above 1 KiB. Host.KeyEvents has all of them.
 	Details bool
 
 	// Linger makes Feed.Next collect changes: after it has returned all that there was, it returns no more for this long.

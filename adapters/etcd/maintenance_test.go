@@ -284,7 +284,7 @@ func TestMetricsAndSnapshotOfAClusterThatLosesItsMajority(t *testing.T) {
 			rise(f, "grpc_server_started_total{"+put, 3, 3), rise(f, `grpc_server_handled_total{grpc_code="OK",`+put, 2, 2),
 			rise(f, `grpc_server_handled_total{grpc_code="NotFound",`+put, 1, 1), rise(f, "grpc_server_handling_seconds_count{"+put, 3, 3),
 			rise(f, sent, 200_000, 900_000), rise(m.at[follower], received, 200_000, 900_000),
-			rise(f, "etcd_network_client_grpc_received_bytes_total", 200_000, 210_000), rise(f, "etcd_mvcc_db_total_size_in_bytes", 400_000, 410_000),
+			rise(f, "etcd_network_client_grpc_received_bytes_total", 200_000, 210_000), rise(f, "etcd_mvcc_db_total_size_in_bytes", 200_000, 210_000),
 			rise(f, "etcd_disk_wal_fsync_duration_seconds_count", 2, 100), rise(f, "etcd_server_proposals_applied_total", 2, 100),
 			rise(f, "etcd_network_peer_round_trip_time_seconds_count"+to, 1, 1000), rise(f, "etcd_network_peer_sent_failures_total"+to, 0, 0),
 		}

@@ -1,7 +1,6 @@
 package blockfiles
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -65,29 +64,13 @@ func ParseHeaderEnd(file []byte, at int) (key string, size int, err error) {
 }
 
 // Compress returns the content of a block in the format of S2. It may use the memory of room.
-//
-// A block has each new value beside the value that it replaces, and the two are often nearly equal. In a large value that
-// hardly compresses, such as a bundle of certificates, S2's fast encoder skips so far ahead that it misses the repetition.
-// The better encoder finds the repetition, in less time than the disk would take for it.
 func Compress(room, content []byte) ([]byte, error) {
 	if s2.MaxEncodedLen(len(content)) < 0 {
 		return nil, tooLarge(content)
 	}
 	room = bulk.Grow(room[:0], s2.MaxEncodedLen(len(content)))
 	//lint:ignore SA1019 the files have this format, and nats-server needs the package anyway
-	compressed := s2.Encode(room[:cap(room)], content)
-	if len(compressed) > len(content)/8*5 && repeats(content) {
-		//lint:ignore SA1019 as above
-		compressed = s2.EncodeBetter(room[:cap(room)], content)
-	}
-	return compressed, nil
-}
-
-// repeats reports whether a long sample from the first half of the content occurs again. That costs little.
-func repeats(content []byte) bool {
-	const sample = 1 << 10
-	rest := content[len(content)/4:]
-	return len(rest) > sample && bytes.Contains(rest[sample:], rest[:sample])
+	return s2.Encode(room[:cap(room)], content), nil
 }
 
 // Decompress returns the content that Compress has got.

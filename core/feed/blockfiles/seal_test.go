@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"os"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -33,19 +31,6 @@ func TestSealedBlockOpensOnlyWithItsKeyAndHeader(t *testing.T) {
 		_, cut := Unseal(sealed[1:], sum, "old", context, cipher)
 		if whole != ErrNoKey || cut != ErrChecksum {
 			t.Errorf("with the keys %v, the whole block gives %v, and a part of it %v", cipher, whole, cut)
-		}
-	}
-}
-
-func TestALargeValueThatChangesInPartIsStoredOnce(t *testing.T) {
-	value := make([]byte, 256<<10)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
-	for inserted := range 20 {
-		content := slices.Concat(value[:100<<10], make([]byte, inserted), value[100<<10:], []byte("before:"), value)
-		compressed, _ := Compress(nil, content)
-		back, err := Decompress(compressed)
-		if len(compressed) > len(value)*5/4 || err != nil || !bytes.Equal(back, content) {
-			t.Errorf("with %d new bytes, both values take %d bytes: %v", inserted, len(compressed), err)
 		}
 	}
 }

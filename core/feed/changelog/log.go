@@ -30,6 +30,7 @@ type Config struct {
 	Age   time.Duration // after which changes are deleted; 0: never
 
 	Capacity int64 // the bytes of data for which the server has memory; 0: no limit
+	Details  bool  // feed.Limits.Details: the files keep all previous data that the window has
 
 	Store  *store.Store
 	Retain func(*feed.Window) // frees what the window has retained for the files; called with the state's write lock

@@ -40,7 +40,7 @@ func (l *Log) Run(ctx context.Context) {
 		return
 	}
 	defer close(l.stopped)
-	w := &writer{Log: l, flushed: time.Now()}
+	w := &writer{Log: l, encoder: encoder{details: l.cfg.Details}, flushed: time.Now()}
 	l.folder.Run(ctx, blockfiles.Owner{Tick: w.flushByAge, Write: w.round, Blocks: l.toScrub})
 }
 

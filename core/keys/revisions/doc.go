@@ -1,6 +1,7 @@
 // Package revisions keeps the earlier revisions of the keys in counted subtrees, until a client compacts them. It stores the
 // events of each revision with the values that they have replaced. The keys at a revision are the tree with all later events
 // undone, so the package holds no key in memory.
+// An event leaves a large new value to the next event of its key (deferred.go).
 //
 // An index tells which keys the events have changed, so a reader need not look at all of them (index.go). It is made from
 // the blocks, again after each start, and a reader gets the same answer without it.
@@ -39,6 +40,8 @@
 //
 //	event  revision; key; the value after it; the value before it
 //	value  writes; unless that is 0: created, modified, lease and data
+//
+// From feature level 8 on, the value after an event may have 0 for modified. Its data is then the CRC-32C of the real data.
 //
 // The files named *.index have the leaves of one summary each, compressed and encrypted like a block. Only the process that
 // has written one can read it. A start deletes them.

@@ -99,7 +99,7 @@ func (k *Archive) events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan
 			err = x.await(ctx)
 		default:
 			s := scan{archive: k, history: x.history, at: start, probe: probeOf(span)}
-			if batch.Events, err = s.collect(ctx, span, &x, splits); err == nil {
+			if batch.Events, err = s.collect(ctx, root, span, &x, splits); err == nil {
 				batch.Revision, batch.Offset = s.at.revision, s.at.part
 				return batch, nil
 			} else if errors.Is(err, errGap) {
@@ -111,7 +111,8 @@ func (k *Archive) events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan
 }
 
 // collect returns the next batch of the events in a span. With splits, it ends within a revision at twice the limits.
-func (s *scan) collect(ctx context.Context, span sdk.KeySpan, x *extent, splits bool) (events []sdk.KeyEvent, err error) {
+func (s *scan) collect(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, x *extent, splits bool) (events []sdk.KeyEvent, err error) {
+	var unfound error
 	bytes, scanned, meter := 0, 0, budget.MeterOf(ctx)
 	err = s.run(ctx, x.revision, func(e *event) bool {
 		if e.at.part == 0 && (bytes >= batchBytes || len(events) >= batchEvents || scanned >= batchScanned) {
@@ -120,11 +121,19 @@ func (s *scan) collect(ctx context.Context, span sdk.KeySpan, x *extent, splits 
 		if splits && (bytes >= 2*batchBytes || len(events) >= 2*batchEvents) {
 			return false
 		}
-		if scanned += 1 + len(e.after.Data)>>10; !span.Has(e.after.Key) {
+		scanned += 1 + max(len(e.after.Data), len(e.before.Data))>>10
+		if !span.Has(e.after.Key) {
 			return true
 		}
 		found := sdk.KeyEvent{Key: e.after}
-		if bytes += len(e.after.Key) + len(e.after.Data); e.before.Writes > 0 && e.revision() > x.floor {
+		if e.deferred {
+			found.Key.Data, unfound = s.archive.findValue(ctx, root, s.history, e)
+			if unfound != nil {
+				return false
+			}
+		}
+		bytes += len(e.after.Key) + len(found.Key.Data)
+		if e.before.Writes > 0 && e.revision() > x.floor {
 			found.Previous = new(e.before)
 			bytes += len(e.before.Data)
 		}
@@ -132,7 +141,7 @@ func (s *scan) collect(ctx context.Context, span sdk.KeySpan, x *extent, splits 
 		events = append(events, found)
 		return refused == nil
 	})
-	return events, cmp.Or(err, meter.Err())
+	return events, cmp.Or(err, unfound, meter.Err())
 }
 
 // detach reserves the memory of an event and of its encoded copy. It then copies a small event out of its page, because a

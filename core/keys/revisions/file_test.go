@@ -18,7 +18,7 @@ func TestFormatIsThatOfTheRelease(t *testing.T) {
 	after.Created, after.Modified, after.Writes, after.Lease = 3, 8, 2, 300
 	before.Created, before.Modified, before.Writes = 3, 3, 1
 	var want page
-	want.add(head.after, &sdk.KeyEvent{Key: after, Previous: &before})
+	want.add(head.after, &sdk.KeyEvent{Key: after, Previous: &before}, false)
 
 	for name, keys := range map[string]ciphertest.Keys{"clear": {""}, "encrypted": {"first"}} {
 		released, _ := os.ReadFile("testdata/0.4.0-" + name)

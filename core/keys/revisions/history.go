@@ -31,6 +31,7 @@ type history struct {
 	space     string // that has the root, or ""
 	mzxid     int64  // of the root's data, from which retained was read
 	retained  int64  // the Compacted of that data; it counts when the root has reached it
+	defers    bool   // the cluster has feature.SingleValues
 
 	blocks    []*block // both their starts and their ends ascend
 	index     *index
@@ -39,6 +40,7 @@ type history struct {
 	compacted int64    // the oldest revision that clients want
 	base      int64    // the events up to this revision are gone, and the archive does not fetch them
 	bytes     int64    // of the files, and of the events that were in memory when it was last measured
+	room      int      // the bytes that a new block reserves
 	failures  int      // the rounds in a row in which no member has sent what is missing
 	gone      bool     // the archive has replaced or dropped it
 }
@@ -119,11 +121,11 @@ func (h *history) add(revision, zxid int64, events []sdk.KeyEvent, blockSize int
 func (h *history) addPart(at position, zxid int64, events []sdk.KeyEvent, last bool, blockSize int) (filled bool) {
 	size := 0
 	for done := false; !done; {
-		b := h.openBlock(at, zxid, blockSize)
+		b := h.openBlock(at, zxid)
 		b.excess = size > hugeTransaction*blockSize
 		size -= len(b.page.content)
 		for ; len(events) > 0 && len(b.page.content) < blockSize; at.part++ {
-			b.page.add(at, &events[0])
+			b.page.add(at, &events[0], h.defers && len(events[0].Key.Data) > blockSize/deferredPerBlock)
 			events = events[1:]
 		}
 		done = len(events) == 0
@@ -132,25 +134,24 @@ func (h *history) addPart(at position, zxid int64, events []sdk.KeyEvent, last b
 		}
 		size += len(b.page.content)
 		b.last, b.lastZxid, b.dirty, b.open = at, zxid, true, len(b.page.content) < blockSize
-		filled = filled || !b.open
+		if !b.open {
+			filled, h.room = true, blockSize*17/16 // a busy root will fill the next block too
+		}
 	}
 	h.revision, h.bytes = at.revision, h.bytes+int64(size)
 	return filled
 }
 
 // openBlock returns the block for the event at a position.
-func (h *history) openBlock(at position, zxid int64, blockSize int) *block {
-	room := 0
+func (h *history) openBlock(at position, zxid int64) *block {
 	if len(h.blocks) > 0 {
 		last := h.blocks[len(h.blocks)-1]
 		if last.open && last.last == at {
 			return last
 		}
-		if last.open = false; last.page != nil { // a busy root will fill the next block too
-			room = min(len(last.page.content), blockSize) * 17 / 16
-		}
+		last.open = false
 	}
-	b := &block{header: header{root: h.id, after: at, firstZxid: zxid}, page: &page{content: make([]byte, 0, room)}}
+	b := &block{header: header{root: h.id, after: at, firstZxid: zxid}, page: &page{content: make([]byte, 0, h.room)}}
 	h.blocks = append(h.blocks, b)
 	return b
 }

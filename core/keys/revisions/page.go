@@ -28,6 +28,7 @@ func (p position) roundUp() int64 { return p.revision + min(p.part, 1) }
 type event struct {
 	at            position // before it
 	after, before sdk.Key
+	deferred      bool // the data of after is only the checksum of the value; see deferred.go
 }
 
 func (e *event) revision() int64 { return e.at.revision + 1 }
@@ -46,12 +47,16 @@ type mark struct {
 	offset int
 }
 
-// add appends the event at a position.
-func (p *page) add(at position, e *sdk.KeyEvent) {
+// add appends the event at a position. With deferred, it leaves out the new value.
+func (p *page) add(at position, e *sdk.KeyEvent, deferred bool) {
+	after := e.Key
+	if deferred {
+		after.Modified, after.Data = 0, checksumOf(after.Data)
+	}
 	p.mark(at, len(p.content))
 	b := binary.AppendUvarint(p.content, uint64(at.revision+1))
 	b = append(binary.AppendUvarint(b, uint64(len(e.Key.Key))), e.Key.Key...)
-	p.content = appendValue(appendValue(b, &e.Key), e.Previous)
+	p.content = appendValue(appendValue(b, &after), e.Previous)
 }
 
 func (p *page) mark(at position, offset int) {
@@ -119,6 +124,7 @@ func (d *decoder) event(e *event) {
 	key := d.Text()
 	d.value(key, &e.after)
 	d.value(key, &e.before)
+	e.deferred = e.after.Writes != 0 && e.after.Modified == 0
 	e.after.Modified = e.revision() // also of a delete
 }
 
