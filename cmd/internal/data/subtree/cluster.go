@@ -3,6 +3,8 @@ package subtree
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
@@ -90,7 +92,7 @@ func (c *Cluster) get(ctx context.Context, path string) (*Live, error) {
 	if c.kinds {
 		r, err := c.client.Do(ctx, sdk.Op{Kind: sdk.OpGetNode, Path: path})
 		if err == nil {
-			return &Live{Data: r.Data, ACL: r.ACL, Stat: r.Stat, Attributes: *r.Attributes}, nil
+			return &Live{Data: r.Data, ACL: cloneACL(r.ACL), Stat: r.Stat, Attributes: *r.Attributes}, nil
 		}
 		return nil, err
 	}
@@ -102,6 +104,15 @@ func (c *Cluster) get(ctx context.Context, path string) (*Live, error) {
 	n.Sequence = int64(uint32(stat.Cversion+stat.NumChildren) / 2) // cversion counts creates and deletes
 	n.ACL, _, err = c.client.GetACL(ctx, path)
 	return n, err
+}
+
+// cloneACL copies the texts of an ACL. Those of a reply share its memory, and would keep the node's data from being freed.
+func cloneACL(acl []sdk.ACL) []sdk.ACL {
+	acl = slices.Clone(acl)
+	for i := range acl {
+		acl[i].Scheme, acl[i].ID = strings.Clone(acl[i].Scheme), strings.Clone(acl[i].ID)
+	}
+	return acl
 }
 
 // send makes one write, and returns the results of a multi. A write of a rule waits for a compiler, so it has no timeout.
