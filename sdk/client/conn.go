@@ -313,7 +313,7 @@ func (c *conn) answer(h wire.ReplyHeader, body []byte, memory *memory) error {
 	if err := wire.DecodeReply(h, call.kind, body, &call.reply); err != nil {
 		return err
 	}
-	c.calls = c.calls[1:]
+	c.calls[0], c.calls = nil, c.calls[1:] // or the array would keep the reply
 	memory.saw(h.Zxid)
 	c.heard(memory, call.sent, h.Zxid)
 	if call.watch != nil {
