@@ -281,7 +281,7 @@ func (d *Door) activate(set *ruleset, name string, node ruleNode, author fsm.Aut
 			return nil
 		}
 	}
-	set.place(rule, author.Operator)
+	set.place(rule, author.Operator, author.Who)
 	r := &active{
 		Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker), trouble: new(trouble),
 		weakness: rule.firstWeakness(), traits: traitsOf(rule), definition: definitionOf(*rule, node.created),

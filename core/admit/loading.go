@@ -121,8 +121,7 @@ func (d *Door) build(ctx context.Context, rule *Rule) (v sdk.Validator, code []b
 		module.Memory, module.ReadFuel = cmp.Or(rule.Memory, maxSpaceMemory), maxSpaceReadFuel
 	}
 	if engine, ok := d.cfg.Engine.(sharingEngine); ok {
-		// The path differs between spaces, and a module may cache what it makes of its parameters.
-		v, err = engine.LoadInGroup(ctx, module, rule.modulePath()+" "+rule.Params)
+		v, err = engine.LoadInGroup(ctx, module, rule.instanceGroup())
 	} else {
 		v, err = d.cfg.Engine.Load(ctx, module)
 	}

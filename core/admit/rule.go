@@ -95,6 +95,7 @@ type Rule struct {
 
 	space, within string     // the name and the path of the space to which the rule belongs, or ""
 	skips         spacePaths // in which it judges nothing
+	logins        string     // of its author, unless that is an operator or the rule belongs to a space
 }
 
 // maxPatterns is how many patterns a rule may have: every write is compared with them.
@@ -284,7 +285,17 @@ func (r *Rule) settings() []byte {
 // key tells compiled validators apart: two rules with the same key can share one.
 func (r *Rule) key() string {
 	return fmt.Sprint(r.Ratchet, r.Strict, r.Defaults, r.Edition) + fmt.Sprintf("%q %s %d %d %q %q %q %q %q %#v %q %s",
-		r.Name, r.modulePath(), r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.formatKey(), r.Checks, r.Params, r.settings())
+		r.Name, r.instanceGroup(), r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.formatKey(), r.Checks, r.Params, r.settings())
+}
+
+// instanceGroup is equal for the rules that may share the instances of a module. An instance may remember what it has seen,
+// so their authors must be equally trusted: the owners of one space, the operators, or one other user. The module's path
+// differs between spaces, and a module may cache what it makes of its parameters.
+func (r *Rule) instanceGroup() string {
+	if r.Module == "" {
+		return ""
+	}
+	return fmt.Sprintf("%q %q %s", r.modulePath(), r.Params, r.logins)
 }
 
 // ErrTwice is the error of [CheckJSON] for an object that has a key two times. Programs differ in which of the two counts.

@@ -2,6 +2,7 @@ package admit
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -82,12 +83,24 @@ func (set *ruleset) owner(path string) string {
 }
 
 // place tells a rule which paths it may judge. Only the rule of an operator judges writes in all spaces.
-func (set *ruleset) place(rule *Rule, operator bool) {
+func (set *ruleset) place(rule *Rule, operator bool, author []sdk.Identity) {
 	if rule.space = set.owner(RulesRoot + "/" + rule.Name); rule.space != "" {
 		rule.within = set.scopes[rule.space].path
 	} else if !operator {
-		rule.skips = set.spaces
+		rule.skips, rule.logins = set.spaces, loginsOf(author)
 	}
+}
+
+// loginsOf returns the identities that a client has proved, as a text that is never empty.
+func loginsOf(who []sdk.Identity) string {
+	logins := []string{sdk.Anyone.ID}
+	for _, id := range who {
+		if id.Scheme == sdk.SchemeSASL || id.Scheme == sdk.SchemeDigest || id.Scheme == "x509" {
+			logins = append(logins, id.Scheme+":"+id.ID)
+		}
+	}
+	slices.Sort(logins)
+	return fmt.Sprintf("%q", slices.Compact(logins))
 }
 
 // touched appends the names of the spaces whose nodes, rules or modules a write changes, each once.

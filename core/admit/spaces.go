@@ -126,7 +126,7 @@ func (s *sight) refusal(path string) *sdk.Rejection {
 func (d *Door) checkReach(set *ruleset, who []sdk.Identity, rule *Rule, creates bool) error {
 	var operator, hasAccounts bool
 	d.roles.ViewAccounts(func(t *accounts.Table) { operator, hasAccounts = t.HasRight(who, access.RightRules), t.Version() > 0 })
-	set.place(rule, operator)
+	set.place(rule, operator, who)
 	if space, _, marked := strings.Cut(rule.Name, SpaceMark); marked && rule.space == "" && creates && hasAccounts {
 		return fmt.Errorf("a name with %q belongs to a space, and there is no space %.200q", SpaceMark, space)
 	}

@@ -229,6 +229,9 @@ func (s *Subscriber) takeAlike(taken []*Watcher) []*Watcher {
 		if _, ok := s.watchers[w]; !ok || w.past || w.next != taken[0].next || w.span != taken[0].span {
 			break
 		}
+		if (w.next > w.added) != (w.next > taken[0].added) { // only events from before a watcher began need a check that can fail
+			break
+		}
 		taken, s.behind[0], s.behind = append(taken, w), nil, s.behind[1:]
 	}
 	if len(s.behind) == 0 { // the token is needless, and would end the next rest of a group early
