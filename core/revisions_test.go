@@ -376,20 +376,27 @@ func TestDeferredValuesAreLikeTheModel(t *testing.T) {
 	}
 }
 
-// The last release needs whole events, and feed.details asks for all previous data.
+// The last release needs whole events and changes, and feed.details asks for all previous data. Without a retention, the
+// change log cannot count on the revisions.
 func TestEachFolderHasALargeValueOnce(t *testing.T) {
 	const puts, keys, size = 40, 10, 64 << 10 // no block has a key twice, so compression finds nothing
 	for _, c := range []struct {
 		level              feature.Level
-		details            bool
+		details, retention bool
 		changes, revisions int64 // the values in each folder
-	}{{FeatureLevel, false, 40, 30}, {FeatureLevel, true, 70, 30}, {feature.Floor, false, 40, 70}} {
+	}{
+		{FeatureLevel, false, true, 40, 30}, {FeatureLevel, true, true, 70, 30},
+		{feature.Floor, false, true, 70, 70}, {FeatureLevel, false, false, 70, 30},
+	} {
 		simulate(t, func(t *testing.T) {
 			cfg := Config{ID: "n1", Dir: t.TempDir(), MinFree: 1, FeedDiskBytes: 1 << 30, Feed: feed.Limits{Bytes: 1 << 10, Details: c.details}}
 			n := openNode(t, cfg)
 			awaitLevel(t, n)
 			m := newPastModel(t, n, 1)
 			n.store.Update(func(m *fsm.Machine) { m.Level = c.level })
+			if !c.retention {
+				m.writer.must(set(string(pastRoot), ""))
+			}
 			for i := range puts {
 				m.write(putData(fmt.Sprint("/key", i%keys), m.noise(size)))
 				synctest.Wait()
@@ -402,7 +409,7 @@ func TestEachFolderHasALargeValueOnce(t *testing.T) {
 			}
 			m.check(n)
 			second := mustReadAll(t, n, sdk.Following{Paths: []string{"/past/key0"}, Details: true})[1].Changes[0]
-			if !bytes.Equal(second.Data, m.states[2+keys]["/key0"].Data) || (second.Previous != nil) != c.details {
+			if !bytes.Equal(second.Data, m.states[2+keys]["/key0"].Data) || (second.Previous != nil) != (c.changes == 70) {
 				t.Errorf("%+v: the change log has another change", c)
 			}
 		})

@@ -181,7 +181,8 @@ type Following struct {
 
 	// Details asks for Transaction.Writer and Change.Previous. A server knows them only with the key feed.details, and not
 	// for transactions that it has loaded from a snapshot. It always knows up to 8 MiB of a transaction's previous values in
-	// a counted subtree, but without that key its files keep none above 1 KiB. Host.KeyEvents has all of them.
+	// a counted subtree. But without that key, its files leave out a key's previous value above 1 KiB if the root has a
+	// [KeyRetention]. Host.KeyEvents has that value until its revision is compacted.
 	Details bool
 
 	// Linger makes Feed.Next collect changes: after it has returned all that there was, it returns no more for this long.

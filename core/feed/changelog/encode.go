@@ -26,13 +26,8 @@ const changeOverhead = 128
 // maxACLBytes is how far the ACLs of a block may exceed its size, by tree.ACLBytes. Further ACLs become unknown.
 const maxACLBytes = 8 << 20
 
-// maxKeyPrevious is the size of the largest previous value in a counted subtree that a block keeps without Config.Details.
-// The earlier revisions have all of them.
-const maxKeyPrevious = 1 << 10
-
 // encoder collects the transactions of one block.
 type encoder struct {
-	details bool // Config.Details
 	head    header
 	content []byte
 	last    sdk.Transaction
@@ -48,7 +43,7 @@ type encoder struct {
 
 // reset begins a block after a transaction.
 func (e *encoder) reset(after position) {
-	*e = encoder{details: e.details, head: header{after: after, last: after}, content: e.content[:0]}
+	*e = encoder{head: header{after: after, last: after}, content: e.content[:0]}
 	if cap(e.content) > 8*maxBlock {
 		e.content = nil
 	}
@@ -70,7 +65,7 @@ func (e *encoder) add(t *sdk.Transaction, acls [][]sdk.ACL) [][]sdk.ACL {
 	}
 	for i := range t.Changes {
 		c, flags := &t.Changes[i], len(b)+1
-		b = e.appendFields(b, c)
+		b = appendFields(b, c)
 		if c.Private {
 			b, acls = e.appendACL(b, flags, acls[0]), acls[1:]
 		}
@@ -87,7 +82,7 @@ func (e *encoder) add(t *sdk.Transaction, acls [][]sdk.ACL) [][]sdk.ACL {
 }
 
 // appendFields appends a change up to its ACL.
-func (e *encoder) appendFields(b []byte, c *sdk.Change) []byte {
+func appendFields(b []byte, c *sdk.Change) []byte {
 	flags := len(b) + 1
 	b = binary.AppendVarint(append(b, byte(c.Kind), 0), int64(c.Version))
 	b = appendData(appendText(b, c.Path), c.Data)
@@ -98,7 +93,7 @@ func (e *encoder) appendFields(b []byte, c *sdk.Change) []byte {
 		b[flags] |= flagOwner
 		b = binary.AppendVarint(b, c.Owner)
 	}
-	if c.Previous != nil && (e.details || len(c.Previous.Data) <= maxKeyPrevious) {
+	if c.Previous != nil {
 		b[flags] |= flagPrevious
 		b = appendData(b, c.Previous.Data)
 	}

@@ -40,7 +40,7 @@ func (l *Log) Run(ctx context.Context) {
 		return
 	}
 	defer close(l.stopped)
-	w := &writer{Log: l, encoder: encoder{details: l.cfg.Details}, flushed: time.Now()}
+	w := &writer{Log: l, flushed: time.Now()}
 	l.folder.Run(ctx, blockfiles.Owner{Tick: w.flushByAge, Write: w.round, Blocks: l.toScrub})
 }
 
@@ -157,6 +157,9 @@ func (w *writer) begin(s *fsm.State) bool {
 func (w *writer) take(s *fsm.State) int {
 	after := max(w.encoder.head.after.zxid, w.encoder.last.Zxid)
 	count := s.Feed.Continue(after, w.taken[:])
+	if !w.cfg.Details && s.Level.Has(feature.SingleValues) {
+		dropArchived(s.Tree, w.taken[:count])
+	}
 	w.acls = w.acls[:0]
 	for _, t := range w.taken[:count] {
 		for i := range t.Changes {

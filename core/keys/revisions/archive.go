@@ -44,10 +44,10 @@ type Archive struct {
 	cfg       Config
 	folder    *blockfiles.Folder
 	blockSize int
-	lacking   chan struct{}                         // of capacity one: the fetcher has work
-	unindexed chan struct{}                         // of capacity one: the indexer may have work
-	writer    chan *writer                          // of capacity one: a goroutine takes it out to change the files
-	work      struct{ events, leaves atomic.Int64 } // that scans and cursors have read, for the tests of cost
+	lacking   chan struct{} // of capacity one: the fetcher has work
+	unindexed chan struct{} // of capacity one: the indexer may have work
+	writer    chan *writer  // of capacity one: a goroutine takes it out to change the files
+	work      work
 
 	mu        sync.Mutex                 // guards all below
 	window    *feed.Window               // of the state
@@ -66,6 +66,9 @@ type Archive struct {
 	changes   []sdk.Change
 	previous  []sdk.Previous // buffers of Record
 }
+
+// work counts what scans and cursors have looked at, for the tests of cost.
+type work struct{ events, blocks, leaves atomic.Int64 }
 
 // Health says how the files are, and what has happened to them since the start.
 type Health struct {

@@ -20,6 +20,9 @@ const (
 	batchScanned = 1 << 14 // events that were looked at
 )
 
+// scannedPerRead is the number of events for which a block or a summary counts that the search for a deferred value reads.
+const scannedPerRead = 32
+
 const (
 	eventBytes = 400       // about the memory of an event in a batch and in the reply made of it, beside its key and data
 	maxCopied  = 256 << 10 // bytes of an event that a batch copies; a larger one fills much of its page
@@ -127,7 +130,9 @@ func (s *scan) collect(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, 
 		}
 		found := sdk.KeyEvent{Key: e.after}
 		if e.deferred {
-			found.Key.Data, unfound = s.archive.findValue(ctx, root, s.history, e)
+			later := search{scan: scan{s.archive, s.history, position{e.at.revision, e.at.part + 1}, hashOf(e.after.Key)}, event: e}
+			found.Key.Data, unfound = later.findValue(ctx, root)
+			scanned += later.reads * scannedPerRead
 			if unfound != nil {
 				return false
 			}

@@ -40,6 +40,8 @@ const markEvery = 4 << 10
 type page struct {
 	content []byte
 	marks   []mark // where a reader can begin
+
+	successors []successor // the events whose previous value is so large that an earlier event may have deferred it
 }
 
 type mark struct {
@@ -54,6 +56,7 @@ func (p *page) add(at position, e *sdk.KeyEvent, deferred bool) {
 		after.Modified, after.Data = 0, checksumOf(after.Data)
 	}
 	p.mark(at, len(p.content))
+	p.noteSuccessor(at, e.Key.Key, e.Previous)
 	b := binary.AppendUvarint(p.content, uint64(at.revision+1))
 	b = append(binary.AppendUvarint(b, uint64(len(e.Key.Key))), e.Key.Key...)
 	p.content = appendValue(appendValue(b, &after), e.Previous)
@@ -85,6 +88,7 @@ func newPage(content []byte, after position) (*page, error) {
 			return nil, blockfiles.ErrFormat
 		}
 		p.mark(e.at, offset)
+		p.noteSuccessor(e.at, e.after.Key, &e.before)
 	}
 	return p, nil
 }

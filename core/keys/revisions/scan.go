@@ -89,6 +89,7 @@ func (s *scan) next(until position) (onDisk *block, p page, end position, err er
 		return nil, p, end, errGap
 	}
 	for _, b := range h.blocks[h.search(s.at):] {
+		s.archive.work.blocks.Add(1)
 		if end = b.last; until.before(end) {
 			end = until
 		}

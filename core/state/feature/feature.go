@@ -134,7 +134,7 @@ const (
 
 	SharedACLs Feature = 8 // a block of the change log on disk has each ACL once
 
-	SingleValues Feature = 8 // the earlier revisions on disk have a large value only in the event that replaces it
+	SingleValues Feature = 8 // the earlier revisions and the change log on disk each have a large value of a key once
 
 	RuleReads Feature = 8 // a rule reads other nodes in its format and its parameters after the write, and loops over optional values
 )

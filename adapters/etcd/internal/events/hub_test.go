@@ -249,3 +249,31 @@ func TestOnlyTheHistoryHasARevisionThatExceedsABatch(t *testing.T) {
 		})
 	}
 }
+
+// The feed lacks previous data. Only the watchers that want it read the history, whatever their place among the others.
+func TestOnlyWatchersOfPreviousDataNeedTheHistory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, subscriber := start(t)
+		for i := range 20 {
+			w, _, _ := subscriber.Watch(t.Context(), sdk.KeySpan{Start: "/a"}, 0)
+			if i%4 > 0 {
+				w.IgnorePrevious()
+			}
+		}
+		source.put(1, false, "/a")
+		synctest.Wait()
+		served := 0
+		for subscriber.Behind() {
+			batch, _ := subscriber.Next(t.Context())
+			for _, w := range batch.Watchers {
+				served += len(batch.Events)
+				if !w.ignoresPrevious && slices.ContainsFunc(batch.Events, lacksPrevious) {
+					t.Error("a watcher lacks the previous data that it wants")
+				}
+			}
+		}
+		if served != 20 || source.histories != 5 {
+			t.Errorf("%d watchers have the event, after %d reads of the history", served, source.histories)
+		}
+	})
+}

@@ -39,6 +39,7 @@ type revision struct {
 // recent holds all revisions from first on.
 type recent struct {
 	first     int64
+	lacking   int64 // the newest revision of which the feed has left out previous data
 	revisions []revision
 	bytes     int
 }
@@ -52,23 +53,31 @@ func sizeOf(e *sdk.KeyEvent) int {
 
 func lacksPrevious(e sdk.KeyEvent) bool { return e.Previous != nil && e.Previous.Data == nil }
 
-// add appends a revision and drops the oldest. It leaves a revision to the history if the feed has left out previous data,
-// or if the events exceed a batch: only the history divides a revision.
+// add appends a revision and drops the oldest. It leaves a revision to the history if the events exceed a batch: only the
+// history divides a revision.
 func (r *recent) add(next revision) {
 	next.bytes = eventBytes
 	for i := range next.events {
 		next.bytes += eventBytes + sizeOf(&next.events[i])
 	}
 	large := len(next.events) > batchEvents || len(next.events) > 1 && next.bytes > 2*batchBytes
-	if large || slices.ContainsFunc(next.events, lacksPrevious) {
+	if large {
 		*r = recent{first: next.number + 1}
 		return
+	}
+	if slices.ContainsFunc(next.events, lacksPrevious) {
+		r.lacking = next.number
 	}
 	r.revisions, r.bytes = append(r.revisions, next), r.bytes+next.bytes
 	for r.bytes > recentBytes && len(r.revisions) > 1 {
 		r.first, r.bytes = r.revisions[0].number+1, r.bytes-r.revisions[0].bytes
 		r.revisions[0], r.revisions = revision{}, r.revisions[1:]
 	}
+}
+
+// serves reports whether a watcher that is behind can do without the history.
+func (r *recent) serves(w *Watcher) bool {
+	return !w.past && w.next >= r.first && (w.ignoresPrevious || w.next > r.lacking)
 }
 
 // read returns the events of a span from a revision on, the bytes of their keys and values, and the revision up to which it

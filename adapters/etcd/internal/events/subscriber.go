@@ -29,7 +29,12 @@ type Watcher struct {
 	added int64 // the hub's revision when it was added
 	next  int64 // the first revision that it has not got; 0 while it lacks nothing
 	past  bool  // it begins in the past, and only the history knows whether that was compacted
+
+	ignoresPrevious bool // only the subscriber's goroutine uses it
 }
+
+// IgnorePrevious allows the events of a watcher to lack their previous data. The subscriber's goroutine calls it.
+func (w *Watcher) IgnorePrevious() { w.ignoresPrevious = true }
 
 // Batch has the next events of some watchers of one span, which are all up to Revision. If Compacted is not 0, the events
 // that the watcher needs are gone, and that is the oldest revision from which another can start.
@@ -203,7 +208,7 @@ func (s *Subscriber) take() (w *Watcher) {
 func (s *Subscriber) readRecent(w *Watcher) (_ Batch, from int64, lacks int) {
 	s.hub.mu.RLock()
 	defer s.hub.mu.RUnlock()
-	if w.past || w.next < s.hub.recent.first {
+	if !s.hub.recent.serves(w) {
 		return Batch{Watchers: []*Watcher{w}, Revision: s.hub.revision}, w.next, 0
 	}
 	events, bytes, last := s.hub.recent.read(w.span, w.next, s.hub.revision)
@@ -226,7 +231,7 @@ func (s *Subscriber) readRecent(w *Watcher) (_ Batch, from int64, lacks int) {
 func (s *Subscriber) takeAlike(taken []*Watcher) []*Watcher {
 	for len(s.behind) > 0 && len(taken) < sharedWatchers {
 		w := s.behind[0]
-		if _, ok := s.watchers[w]; !ok || w.past || w.next != taken[0].next || w.span != taken[0].span {
+		if _, ok := s.watchers[w]; !ok || !s.hub.recent.serves(w) || w.next != taken[0].next || w.span != taken[0].span {
 			break
 		}
 		if (w.next > w.added) != (w.next > taken[0].added) { // only events from before a watcher began need a check that can fail

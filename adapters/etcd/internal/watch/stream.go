@@ -104,6 +104,9 @@ func (s *stream) create(ctx context.Context, r *pb.WatchCreateRequest) error {
 	if err != nil {
 		return store.Failure(err)
 	}
+	if !r.GetPrevKv() {
+		w.IgnorePrevious()
+	}
 	s.byID[id], s.watchers[w] = w, &watcher{id: id, request: r, span: span, resumes: cmp.Or(r.GetStartRevision(), revision)}
 	return s.send(&pb.WatchResponse{Header: s.Cluster.Header(revision), WatchId: id, Created: true})
 }
