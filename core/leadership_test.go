@@ -345,6 +345,7 @@ func gatedCalls(ctx context.Context, n *Node) map[string]gatedCall {
 		"EndSessionAs": {needData, func() error { return n.EndSessionAs(ctx, by, 1<<40) }},
 		"FollowAs":     {needData, func() error { return closed(n.FollowAs(ctx, who, sdk.Following{})) }},
 		"GetKeys":      {needData, func() error { return errOf(n.GetKeys(ctx, who, root, sdk.KeyRequest{Span: all, Stale: true})) }},
+		"Inspect":      {needData, func() error { return errOf(n.Inspect(ctx, get("/"))) }},
 		"KeyEventPage": {needData, func() error { return errOf(n.KeyEventPage(ctx, root, all, 1, 0)) }},
 		"KeyEvents":    {needData, func() error { return errOf(n.KeyEvents(ctx, root, all, 1)) }},
 		"KeyUsers":     {needData, func() error { return errOf(n.KeyUsers(ctx, root, who)) }},
@@ -364,6 +365,7 @@ var otherMethods = map[string]string{
 	"they pass Node.refusal without a wait, and the tests below call them": "Open Follow",
 	"it returns no data, and waits for the leader":                         "Sync",
 	"only a session uses them, and a read-only session accepts old logins": "SASLSecrets",
+	"it names the user of a lease that Inspect has found":                  "LeaseUsers",
 	"they use no replicated state": "Admit AwaitOutage CheckLogin ClientBudget Clients Close Link PrepareStop " +
 		"Revocations Revoke",
 	"status, doctor and metrics must describe a member that cannot serve": "ACL AccountCounts Activity ContinuousBackups Counts Denials " +
