@@ -43,11 +43,11 @@ func (r *Rule) outdated(usage func() expression.Usage, roots []string) string {
 }
 
 // losesParents reports whether a rule in force could refuse a parent of etcd's keys that its successor does not see.
-func (d *Door) losesParents(was *active, next *Rule) bool {
+func (d *Door) losesParents(set *ruleset, who []sdk.Identity, was *active, next *Rule) bool {
 	if was.isEdition2() || !next.isEdition2() || was.judgesOnlyData() || !slices.ContainsFunc(d.keyRoots(), was.judgesKeys) {
 		return false
 	}
-	next.space = was.space
+	_ = d.checkReach(set, who, next, false) // it has passed; this gives the rule the key of its candidate
 	successor := active{Rule: next, loading: d.candidate(next)} // checkRules has loaded it
 	return !successor.seesParent("")
 }

@@ -72,7 +72,7 @@ func (d *Door) rootWarnings(set *ruleset, who []sdk.Identity, write *sdk.Op) (wa
 			continue
 		}
 		reason := d.forgottenRoot(rule, who, d.keyRoots(), true)
-		if slices.ContainsFunc(set.rules, func(was *active) bool { return was.Name == rule.Name && d.losesParents(was, rule) }) {
+		if slices.ContainsFunc(set.rules, func(was *active) bool { return was.Name == rule.Name && d.losesParents(set, who, was, rule) }) {
 			reason = "the rule no longer sees the parent nodes of etcd keys: to check their names, match the keys below them"
 		}
 		if reason != "" {
