@@ -47,7 +47,7 @@ func (d *Door) losesParents(set *ruleset, who []sdk.Identity, was *active, next 
 	if was.isEdition2() || !next.isEdition2() || was.judgesOnlyData() || !slices.ContainsFunc(d.keyRoots(), was.judgesKeys) {
 		return false
 	}
-	_ = d.checkReach(set, who, next, false) // it has passed; this gives the rule the key of its candidate
+	_ = d.checkReach(set, who, next, false)                     // it has passed; this gives the rule the key of its candidate
 	successor := active{Rule: next, loading: d.candidate(next)} // checkRules has loaded it
 	return !successor.seesParent("")
 }

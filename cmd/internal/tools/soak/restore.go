@@ -23,7 +23,7 @@ func (c *cluster) save(n *node) error {
 	if err := os.RemoveAll(c.backup()); err != nil {
 		return err
 	}
-	if err := c.snapshot("save", "--data", n.Dir, c.backup()); err != nil {
+	if err := c.runBackup("save", "--data", n.Dir, c.backup()); err != nil {
 		return err
 	}
 	if err := c.start(n); err != nil {
@@ -59,7 +59,7 @@ func (c *cluster) stopForRestore() error {
 func (c *cluster) restoreNodes(nodes ...*node) error {
 	for _, n := range nodes {
 		err := errors.Join(emptyFolder(n.store()), os.RemoveAll(n.Dir),
-			c.snapshot("restore", c.backup(), "--data", n.Dir, "--node", n.ID, "--members", c.members))
+			c.runBackup("restore", c.backup(), "--data", n.Dir, "--node", n.ID, "--members", c.members))
 		if err != nil {
 			return err
 		}
@@ -85,13 +85,13 @@ func emptyFolder(dir string) error {
 	return err
 }
 
-func (c *cluster) snapshot(args ...string) error {
+func (c *cluster) runBackup(args ...string) error {
 	if c.whole != nil {
 		args = append(args, "--key-file", c.whole.keyFile())
 	}
-	out, err := exec.Command(c.cfg.Binary, append([]string{"snapshot"}, args...)...).CombinedOutput()
+	out, err := exec.Command(c.cfg.Binary, append([]string{"backup"}, args...)...).CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("grove snapshot %s: %w: %s", args[0], err, out)
+		return fmt.Errorf("grove backup %s: %w: %s", args[0], err, out)
 	}
 	return nil
 }
