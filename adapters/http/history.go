@@ -181,7 +181,7 @@ func (h histories) compareTexts(c *call, t *texts) (any, error) {
 	return map[string]string{"diff": textdiff.Unified("before", before, "after", after)}, nil
 }
 
-// guardedClient writes a node only if it still has an mzxid. 0 stands for a missing node.
+// guardedClient writes a node only if its mzxid is unchanged. The mzxid 0 means that the node must be missing.
 type guardedClient struct {
 	historyClient
 	path  string

@@ -26,7 +26,7 @@ var ErrOldRelease = fmt.Errorf("its release is too old for a cluster with this r
 // oldReleaseText is the refusal that a member gets if it is too old.
 const oldReleaseText = "this node's release is too new for a cluster with yours: upgrade all members to " + feature.FloorRelease + " first"
 
-// IsOldLevel reports whether a member that supports a feature level is too old. 0 stands for an unknown level.
+// IsOldLevel reports whether a member that supports a feature level is too old. The level 0 means unknown.
 func IsOldLevel(level uint64) bool { return level > 0 && level < feature.Floor }
 
 // release is what the reply to a greeting shows of another node.

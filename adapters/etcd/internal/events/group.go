@@ -2,8 +2,8 @@ package events
 
 import "time"
 
-// A response costs the member and the client several times as much as a further event in it. So a large group rests after
-// it was woken, and each watcher gets the events of that time in one response. An event after a quiet time does not wait.
+// A response costs the member and the client several times as much as a further event in it. So the hub delays the next
+// wakeup of a large group, and each watcher gets the events of that delay in one response. The first event does not wait.
 const (
 	largeGroup     = 64 // watchers
 	restPerWatcher = 30 * time.Microsecond
