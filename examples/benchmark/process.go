@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -38,6 +39,26 @@ func (s *server) resident() (sum float64, err error) {
 		mapped[program] = max(files, mapped[program])
 	}
 	return sum, nil
+}
+
+// runForPeak runs a command, and returns the peak of its resident memory in bytes. It polls /proc, because the maxrss of
+// a child is at least the peak of the program that has started it.
+func runForPeak(command *exec.Cmd) (peak float64, err error) {
+	if err := command.Start(); err != nil {
+		return 0, err
+	}
+	pid, ended := strconv.Itoa(command.Process.Pid), make(chan error)
+	go func() { ended <- command.Wait() }()
+	for {
+		if now, err := statusBytes(pid, "VmHWM"); err == nil { // a process that has ended has no memory
+			peak = now
+		}
+		select {
+		case err := <-ended:
+			return peak, err
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
 }
 
 // statusBytes returns a size from the status of a process.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
-	"syscall"
 	"time"
 )
 
@@ -28,16 +27,16 @@ func searching(s sizes, args ...string) task {
 			return nil, err
 		}
 		command := exec.CommandContext(ctx, c.program, append(args, "--server="+c.servers[0].client)...)
-		beside, m, err := w.p99During(func() (measured, error) {
+		var peak float64
+		beside, m, err := w.p99During(func() (_ measured, err error) {
 			start := time.Now()
-			_, err := command.Output()
+			peak, err = runForPeak(command)
 			return measured{start: start, took: time.Since(start)}, err
 		})
 		if err != nil {
 			return nil, err
 		}
-		peak := float64(command.ProcessState.SysUsage().(*syscall.Rusage).Maxrss) * 1024 / 1e6
-		return map[string]float64{searchSeconds: m.took.Seconds(), bytes: peak, idleP99: idle, searchP99: beside}, nil
+		return map[string]float64{searchSeconds: m.took.Seconds(), bytes: peak / 1e6, idleP99: idle, searchP99: beside}, nil
 	}
 	return t
 }
