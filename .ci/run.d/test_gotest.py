@@ -15,6 +15,10 @@ func TestPasses(t *testing.T) { t.Log("a detail") }
 func TestSkips(t *testing.T) { t.Run("part", func(t *testing.T) { t.Skip("a program is missing") }) }
 func TestFails(t *testing.T) { t.Error("a wrong answer") }
 func TestDies(t *testing.T) { println("last words"); os.Exit(3) }
+func TestBeside(t *testing.T) {
+    println("\\x16--- PASS: TestBeside/parallel (0.00s)\\nlast words") // as if a parallel test had just passed
+    os.Exit(3)
+}
 """
 
 
@@ -38,6 +42,7 @@ class GoTests(unittest.TestCase):
             ("-run Passes|Skips -short", 0, "ok"),
             ("-run Passes|Fails", 1, "a wrong answer"),
             ("-run Passes|Dies", 1, "last words"),
+            ("-run Beside", 1, "last words"),
             ("-run Renamed", 1, "no test has run"),
             ("-run Passes/renamed", 1, "no test has run"),
         ]:
