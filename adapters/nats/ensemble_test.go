@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -174,9 +175,12 @@ func (h *inconstant) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Out
 		case <-ctx.Done():
 			return known, ctx.Err()
 		}
-		if status, _ := h.Status(ctx); status.Serving {
+		switch status, _ := h.Status(ctx); {
+		case status.Serving:
 			now, served = sdk.NoOutage, time.Now()
-		} else if time.Since(served) >= sdk.OutageDelay {
+		case strings.HasSuffix(status.Why, sdk.Paused):
+			now = sdk.OutagePaused
+		case time.Since(served) >= sdk.OutageDelay:
 			now = sdk.OutageCutOff
 		}
 		if now != known {
