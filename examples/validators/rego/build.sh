@@ -10,17 +10,19 @@ out=$(cd "$(dirname "$1")" && pwd)/$(basename "$1")
 cd "$(dirname "$0")"
 target=wasm32-unknown-unknown
 command -v cargo >/dev/null || { echo 'build.sh: cargo is missing: install Rust with rustup' >&2; exit 1; }
-if command -v rustup >/dev/null; then
-  rustup which cargo >/dev/null 2>&1 || rustup toolchain install --no-self-update
-  [[ $(rustup target list --installed) == *$target* ]] || rustup target add $target
-  PATH=$(dirname "$(rustup which cargo)"):$PATH # the system's Rust may come first, and be too old
-fi
 
 # Builds from several clones share the compiled dependencies. The lock keeps a build from taking another build's module.
 export CARGO_TARGET_DIR=${XDG_CACHE_HOME:-$HOME/.cache}/grove-guests/rego
 mkdir -p "$CARGO_TARGET_DIR"
 exec 9>"$CARGO_TARGET_DIR/lock"
 ! command -v flock >/dev/null || flock 9
+
+# Two installations at the same time fail, so this step needs the lock too.
+if command -v rustup >/dev/null; then
+  rustup which cargo >/dev/null 2>&1 || rustup toolchain install --no-self-update
+  [[ $(rustup target list --installed) == *$target* ]] || rustup target add $target
+  PATH=$(dirname "$(rustup which cargo)"):$PATH # the system's Rust may come first, and be too old
+fi
 
 # Cargo hashes the absolute path of a dependency outside the workspace into its symbols. With the kit copied into the
 # workspace, the module has the same bytes in every clone.
