@@ -4,13 +4,13 @@ package roundtrip
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -136,9 +136,19 @@ func (s *tripServer) tryAndRun(root, stdin string, args ...string) {
 		s.t.Errorf("%q --dry-run has changed the tree", args)
 	}
 	made := s.run("alice", stdin, append(args, "--json")...)
-	if steps := func(plan string) string { return plan[:strings.Index(plan, "]")+1] }; steps(predicted) != steps(made) {
+	if !bytes.Equal(s.steps(predicted), s.steps(made)) {
 		s.t.Errorf("%q: the dry run said %s, the real run %s", args, predicted, made)
 	}
+}
+
+// steps returns the steps in the JSON output of a command.
+func (s *tripServer) steps(output string) []byte {
+	s.t.Helper()
+	var plan struct{ Steps json.RawMessage }
+	if err := json.Unmarshal([]byte(output), &plan); err != nil || plan.Steps == nil {
+		s.t.Fatalf("%s has no steps: %v", output, err)
+	}
+	return plan.Steps
 }
 
 func (s *tripServer) must(op sdk.Op) sdk.Result {
