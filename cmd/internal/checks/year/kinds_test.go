@@ -143,8 +143,7 @@ func (m *member) useSpace(ctx context.Context, name string) error {
 	return errors.Join(
 		m.manage(ctx, access.Request{Do: access.AddSpace, Name: name, Path: "/" + name}),
 		m.createAndDelete(ctx, "/"+name+"/node", nil),
-		m.manage(ctx, access.Request{Do: access.RemoveSpace, Name: name, Force: true}),
-		m.session.Delete(ctx, "/"+name, sdk.AnyVersion))
+		m.manage(ctx, access.Request{Do: access.RemoveSpace, Name: name, Force: true})) // deletes the empty root too
 }
 
 // useRule removes a rule that has refused a write.
