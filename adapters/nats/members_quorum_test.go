@@ -60,13 +60,18 @@ func (f *fleet) shrink() {
 	})
 }
 
+// pairConfig allows one unacknowledged change. So a change that went to a pull after its timeout comes again before the next.
+func (f *fleet) pairConfig(replicas int) jetstream.ConsumerConfig {
+	return jetstream.ConsumerConfig{Durable: f.pair, Replicas: replicas, MaxAckPending: 1, AckWait: 5 * time.Second}
+}
+
 // addPairs adds consumers with two replicas, until n3 has a replica. That consumer then takes the first two changes.
 func (f *fleet) addPairs() {
 	pairs := 0
 	f.await(func(ctx context.Context, js jetstream.JetStream) error {
 		pairs++
 		f.pair = fmt.Sprint("pair", pairs)
-		consumer, err := js.CreateConsumer(ctx, "GROVE", jetstream.ConsumerConfig{Durable: f.pair, Replicas: 2})
+		consumer, err := js.CreateConsumer(ctx, "GROVE", f.pairConfig(2))
 		if err != nil {
 			return err
 		}

@@ -157,7 +157,7 @@ func (f *fleet) play(step string) {
 			return err
 		})
 	case "widen": // the last consumer of "pairs" asks for the replicas of its stream
-		f.changePair(jetstream.ConsumerConfig{Durable: f.pair})
+		f.changePair(f.pairConfig(0))
 	case "moved":
 		f.awaitPair()
 	case "sync": // notes what a power cut will leave
