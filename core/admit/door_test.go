@@ -73,8 +73,10 @@ func (w *world) stage(code string) string {
 }
 
 // install does what a client and Apply do: the write is judged, and takes effect when it is admitted.
+// The writer is the author that Update assumes. For another author, Update would load the module again in the background.
 func (w *world) install(name, rule string) *sdk.Rejection {
-	_, refusal := w.judge(&sdk.Op{Kind: sdk.OpCreate, Path: admit.RulesRoot + "/" + name, Data: []byte(rule)})
+	create := &sdk.Op{Kind: sdk.OpCreate, Path: admit.RulesRoot + "/" + name, Data: []byte(rule)}
+	refusal := w.door.Judge(context.Background(), 7, []sdk.Identity{sdk.Super}, create).Refusal
 	if refusal == nil {
 		w.rules[name] = []byte(rule)
 		w.update()
