@@ -52,8 +52,9 @@ func (c *Connection) ClientConfig() (config client.Config, err error) {
 	if config.TLS = current(); config.TLS != nil {
 		config.RenewTLS = func() (*tls.Config, error) { return current(), nil }
 	}
-	config.Auth, err = c.credentials()
-	config.RenewAuth = c.credentials
+	own := *c // the client's goroutine reads it, while the command may choose another login for its next session
+	config.Auth, err = own.credentials()
+	config.RenewAuth = own.credentials
 	return config, err
 }
 
