@@ -87,8 +87,8 @@ images() { kubectl get pods -l "app.kubernetes.io/name=$cluster" -o 'jsonpath={.
 count_pods() { pod_ids | wc -w; }
 voters() { client get /zookeeper/config | sed -n "s/^server\.\([0-9]*\)=$cluster-\1\.$cluster-servers:.*:participant.*/\1/p" | xargs; }
 
-# replace_pods NAME...: deletes those of the pods that exist, and waits until they are gone. kubectl's own wait never ends if it
-# misses the moment between a pod and its successor of the same name.
+# replace_pods NAME...: deletes those of the pods that exist, and waits until they are gone. kubectl's own wait never
+# ends if it misses the moment between a pod and its successor of the same name.
 replace_pods() {
   local id ids
   ids=$(kubectl get pods --ignore-not-found "$@" -o json | jq -r '(.items[]? // .).metadata.uid')
