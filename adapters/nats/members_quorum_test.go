@@ -60,7 +60,7 @@ func (f *fleet) shrink() {
 	})
 }
 
-// pairConfig allows one unacknowledged change. So a change that went to a pull after its timeout comes again before the next.
+// pairConfig allows one unacknowledged change. So a change that reached a pull too late comes again before the next.
 func (f *fleet) pairConfig(replicas int) jetstream.ConsumerConfig {
 	return jetstream.ConsumerConfig{Durable: f.pair, Replicas: replicas, MaxAckPending: 1, AckWait: 5 * time.Second}
 }
