@@ -357,6 +357,7 @@ func TestObserverIsPromotedWhenItHasNearlyAllOfTheLog(t *testing.T) {
 			time.Sleep(10 * time.Millisecond) // each gets an entry
 		}
 		var reply atomic.Pointer[peer.Reply]
+		reply.Store(&peer.Reply{Kind: peer.Refused, Text: "it is starting"}) // the leader may ask before the first promotion
 		answer := func(context.Context, peer.Request) peer.Reply { return *reply.Load() }
 		port := peer.NewPort(c.net.Listen("n3"), nil, peer.Handlers{Answer: answer}, raftlog.New(discard))
 		port.SetCluster(leader.log.members.Cluster())
