@@ -112,6 +112,10 @@ func (r *recorder) declare(ctx context.Context, name string, c savedConsumer, re
 			request.Config.Replicas = 0
 		}
 		err = jsapi.CreateConsumer(ctx, r.JetStream.Conn(), request)
+		if jsapi.LacksServers(err) && request.Config.Replicas > 1 { // the new stream may lack a replica while a member is away
+			request.Config.Replicas = 0
+			err = jsapi.CreateConsumer(ctx, r.JetStream.Conn(), request)
+		}
 		if err != nil && !jsapi.IsRefusal(err) {
 			return fmt.Errorf("declare the consumer %s: %w", name, err)
 		}

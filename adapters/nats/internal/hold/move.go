@@ -81,7 +81,7 @@ func (s *standIn) settle(ctx context.Context) error {
 // the stream has, now and later, because its client counts on it already.
 func (s *standIn) move(ctx context.Context, conn *nats.Conn, c *consumer, request server.CreateConsumerRequest) error {
 	name, err := request.Config.Name, jsapi.CreateConsumer(ctx, conn, request)
-	if wanted := request.Config.Replicas; jsapi.IsRefusal(err) && wanted > 1 {
+	if wanted := request.Config.Replicas; (jsapi.IsRefusal(err) || jsapi.LacksServers(err)) && wanted > 1 {
 		request.Config.Replicas = 0
 		if err = jsapi.CreateConsumer(ctx, conn, request); err == nil {
 			s.config.Log.Warn("a consumer asks for more replicas than the new stream has: it gets those of the stream, and its program must leave num_replicas out",

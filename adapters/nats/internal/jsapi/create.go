@@ -36,6 +36,11 @@ func IsRefusal(err error) bool {
 	if !errors.As(err, &refusal) {
 		return errors.Is(err, nats.ErrMaxPayload)
 	}
-	return !server.IsNatsErr(refusal, server.JSClusterNotAvailErr, server.JSClusterNotActiveErr, server.JSClusterNotLeaderErr,
-		server.JSNotEnabledErr, server.JSNotEnabledForAccountErr, server.JSStreamNotFoundErr, server.JSStreamOfflineErr)
+	return !LacksServers(err) && !server.IsNatsErr(refusal, server.JSClusterNotAvailErr, server.JSClusterNotActiveErr,
+		server.JSClusterNotLeaderErr, server.JSNotEnabledErr, server.JSNotEnabledForAccountErr, server.JSStreamNotFoundErr,
+		server.JSStreamOfflineErr)
 }
+
+// LacksServers reports whether NATS has found too few servers for a consumer's replicas. A server that has just returned
+// can still count as offline.
+func LacksServers(err error) bool { return server.IsNatsErr(err, server.JSInsufficientResourcesErr) }
