@@ -34,3 +34,23 @@ func TestLeaderThatDiesDuringAWriteIsReplacedSoon(t *testing.T) {
 		t.Errorf("%d of 8 clusters had no leader in time", late)
 	}
 }
+
+// Only the follower that campaigns first has the last entry of the leader. The other follower refuses it a pre-vote, because it
+// still has a leader, and cannot win itself. The first follower leads before raft would begin its next election.
+func TestFirstCandidateWithTheLongerLogIsElectedSoon(t *testing.T) {
+	t.Parallel()
+	for range 4 { // raft's own checks can reverse the order of the candidates
+		inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+			first, second, leader := c.nodes[0], c.nodes[1], c.nodes[2]
+			c.makeLeader(leader)
+			c.net.Cut(leader.cfg.ID, second.cfg.ID)
+			leader.proposeInTurn(t, "a")
+			c.kill(leader)
+			c.net.Heal()
+			pass(2*first.log.cfg.HeartbeatTimeout - 4*candidateStep)
+			if first.log.Status().Role != "leader" {
+				t.Errorf("the follower with the longer log does not lead:\n%s", c.describe())
+			}
+		})
+	}
+}

@@ -8,7 +8,7 @@ import "github.com/hashicorp/raft"
 // needs the vote of n3; n3 has not received the new member list and refuses, forever.
 //
 // Without it such a cluster needs an operator. Delete this file when raft grants a vote by the log alone. The check needs
-// the id of the candidate, so the id is left out or replaced.
+// the id of the candidate, so the id is left out. For pre-votes, see workaround_prevote.go.
 
 // RequestVote implements raft.Transport. The request has no id, as in older versions of raft's protocol.
 //
@@ -23,24 +23,4 @@ func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *ra
 // DecodePeer implements raft.Transport. It removes the id that RequestVote adds to an address.
 func (t *Transport) DecodePeer(encoded []byte) raft.ServerAddress {
 	return raft.ServerAddress(splitID(raft.ServerAddress(encoded)).Addr)
-}
-
-// RequestPreVote implements raft.WithPreVote. A pre-vote must carry the id of a voter. When the other server refuses, it is
-// asked again with its own id, which it knows as a voter; if it refused for another reason it refuses again.
-func (t *Transport) RequestPreVote(
-	id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
-) error {
-	if t.ownCondition().Silent {
-		return errSilent
-	}
-	if t.local.Load().hasLostEntries() {
-		return errLostEntries
-	}
-	if err := t.named.RequestPreVote(id, to, req, resp); err != nil || resp.Granted || resp.Term > req.Term {
-		return err
-	}
-	again := *req
-	again.ID = []byte(id)
-	*resp = raft.RequestPreVoteResponse{}
-	return t.named.RequestPreVote(id, to, &again, resp)
 }
