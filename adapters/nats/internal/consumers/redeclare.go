@@ -50,7 +50,7 @@ func (r *recorder) redeclare(ctx context.Context, now inventory) error {
 	var declaring errgroup.Group
 	declaring.SetLimit(parallelDeclarations)
 	for name, c := range missing {
-		declaring.Go(func() error { return r.declare(ctx, name, c, now.info.Config.Replicas) })
+		declaring.Go(func() error { return r.declare(ctx, name, c) })
 	}
 	err := declaring.Wait()
 	if err != nil {
@@ -101,21 +101,14 @@ func (r *recorder) noteLosses(ctx context.Context, now inventory) error {
 }
 
 // declare creates a consumer. It returns only the errors that a retry can fix.
-func (r *recorder) declare(ctx context.Context, name string, c savedConsumer, replicas int) error {
+func (r *recorder) declare(ctx context.Context, name string, c savedConsumer) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	request := server.CreateConsumerRequest{Stream: r.Name, Action: server.ActionCreate}
 	err := json.Unmarshal(c.Config, &request.Config)
 	if err == nil {
 		request.Config.Name = name
-		if request.Config.Replicas > replicas { // the restored cluster is smaller
-			request.Config.Replicas = 0
-		}
-		err = jsapi.CreateConsumer(ctx, r.JetStream.Conn(), request)
-		if jsapi.LacksServers(err) && request.Config.Replicas > 1 { // the new stream may lack a replica while a member is away
-			request.Config.Replicas = 0
-			err = jsapi.CreateConsumer(ctx, r.JetStream.Conn(), request)
-		}
+		err = jsapi.CreateConsumer(ctx, r.JetStream.Conn(), request, r.log)
 		if err != nil && !jsapi.IsRefusal(err) {
 			return fmt.Errorf("declare the consumer %s: %w", name, err)
 		}

@@ -76,18 +76,8 @@ func (s *standIn) settle(ctx context.Context) error {
 }
 
 // move creates one consumer. It gives the consumer up if the real server refuses it for good.
-//
-// A stream lacks a replica at first if a member was slow to join. A consumer that asks for all of them then gets as many as
-// the stream has, now and later, because its client counts on it already.
 func (s *standIn) move(ctx context.Context, conn *nats.Conn, c *consumer, request server.CreateConsumerRequest) error {
-	name, err := request.Config.Name, jsapi.CreateConsumer(ctx, conn, request)
-	if wanted := request.Config.Replicas; (jsapi.IsRefusal(err) || jsapi.LacksServers(err)) && wanted > 1 {
-		request.Config.Replicas = 0
-		if err = jsapi.CreateConsumer(ctx, conn, request); err == nil {
-			s.config.Log.Warn("a consumer asks for more replicas than the new stream has: it gets those of the stream, and its program must leave num_replicas out",
-				"consumer", name, "replicas", wanted)
-		}
-	}
+	name, err := request.Config.Name, jsapi.CreateConsumer(ctx, conn, request, s.config.Log)
 	if jsapi.IsRefusal(err) {
 		s.config.Log.Warn("NATS refuses a consumer that was accepted while the stream was filled; its client must create it again",
 			"consumer", name, "error", err)

@@ -5,13 +5,30 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 )
 
-// CreateConsumer asks for a consumer. An error of JetStream is a [*server.ApiError].
-func CreateConsumer(ctx context.Context, conn *nats.Conn, request server.CreateConsumerRequest) error {
+// CreateConsumer creates a consumer that a client already uses. An error of JetStream is a [*server.ApiError].
+//
+// The stream can have fewer replicas than the consumer asks for, because a member is away or a restored cluster is smaller.
+// The consumer then gets as many replicas as the stream has, now and later.
+func CreateConsumer(ctx context.Context, conn *nats.Conn, request server.CreateConsumerRequest, log *slog.Logger) error {
+	err := sendCreate(ctx, conn, request)
+	if wanted := request.Config.Replicas; wanted > 1 && (IsRefusal(err) || lacksServers(err)) {
+		request.Config.Replicas = 0
+		err = sendCreate(ctx, conn, request)
+		if err == nil {
+			log.Warn("a consumer asks for more replicas than the new stream has: it gets those of the stream, and its program must leave num_replicas out",
+				"consumer", request.Config.Name, "replicas", wanted)
+		}
+	}
+	return err
+}
+
+func sendCreate(ctx context.Context, conn *nats.Conn, request server.CreateConsumerRequest) error {
 	if request.Action == server.ActionUpdate {
 		request.Action = server.ActionCreateOrUpdate
 	}
@@ -36,11 +53,11 @@ func IsRefusal(err error) bool {
 	if !errors.As(err, &refusal) {
 		return errors.Is(err, nats.ErrMaxPayload)
 	}
-	return !LacksServers(err) && !server.IsNatsErr(refusal, server.JSClusterNotAvailErr, server.JSClusterNotActiveErr,
+	return !lacksServers(err) && !server.IsNatsErr(refusal, server.JSClusterNotAvailErr, server.JSClusterNotActiveErr,
 		server.JSClusterNotLeaderErr, server.JSNotEnabledErr, server.JSNotEnabledForAccountErr, server.JSStreamNotFoundErr,
 		server.JSStreamOfflineErr)
 }
 
-// LacksServers reports whether NATS has found too few servers for a consumer's replicas. A server that has just returned
+// lacksServers reports whether NATS has found too few servers for a consumer's replicas. A server that has just returned
 // can still count as offline.
-func LacksServers(err error) bool { return server.IsNatsErr(err, server.JSInsufficientResourcesErr) }
+func lacksServers(err error) bool { return server.IsNatsErr(err, server.JSInsufficientResourcesErr) }
