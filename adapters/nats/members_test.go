@@ -19,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
@@ -193,27 +194,44 @@ func (f *fleet) awaitChildren(node string, want int) {
 	})
 }
 
-// consumeSnapshot checks that the consumer of a replaced stream returns by itself, and gets a gap and every node.
+// consumeSnapshot checks that the consumer of a replaced stream returns by itself, and gets a gap and every node. If Grove has
+// to repeat the declaration of the consumer, it adds a second gap. So the consumer reads until the stream is owed no gap.
 func (f *fleet) consumeSnapshot() {
-	var subjects []string
+	var subjects []string // from the last gap on
+	var sequence uint64   // of the last message
 	f.late = len(f.adapters) < len(f.members)
 	f.await(func(ctx context.Context, js jetstream.JetStream) error {
 		consumer, err := js.Consumer(ctx, "GROVE", "mine")
-		for err == nil && !slices.Contains(subjects, "grove.snapshot") {
-			var msg jetstream.Msg
-			if msg, err = consumer.Next(jetstream.FetchMaxWait(time.Second)); err == nil {
-				subjects = append(subjects, msg.Subject())
-				err = msg.DoubleAck(ctx)
-			}
-		}
 		if err != nil {
 			return err
 		}
-		stream, err := js.Stream(ctx, "GROVE")
-		if err == nil {
-			f.others = int(stream.CachedInfo().State.Msgs) - f.written
+		for {
+			if slices.Contains(subjects, "grove.snapshot") {
+				stream, err := js.Stream(ctx, "GROVE")
+				if err != nil {
+					return err
+				}
+				info := stream.CachedInfo()
+				if info.Config.Metadata["grove.redeclaring"] == "" && !publisher.OwesSnapshot(info) && info.State.LastSeq == sequence {
+					f.others = int(info.State.Msgs) - f.written
+					return nil
+				}
+			}
+			msg, err := consumer.Next(jetstream.FetchMaxWait(time.Second))
+			if err != nil {
+				return err
+			}
+			meta, err := msg.Metadata()
+			f.must(err)
+			if msg.Subject() == "grove.gap" {
+				subjects = nil
+			}
+			subjects, sequence = append(subjects, msg.Subject()), meta.Sequence.Stream
+			err = msg.DoubleAck(ctx)
+			if err != nil {
+				return err
+			}
 		}
-		return err
 	})
 	gap := slices.Index(subjects, "grove.gap")
 	for i := range f.written {
