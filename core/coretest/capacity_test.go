@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -11,6 +12,8 @@ const (
 	capacityBytes = 1 << 20 // of each member of a secured cluster
 	fillRoot      = "/filled"
 	fillStep      = 200 // keys of one transaction
+
+	historyRemovals = 1000 // the most entries that the deletes of one transaction add to a short history
 )
 
 // fillAndDelete fills the store with keys that have a history, and deletes them with one request beside a fault. The
@@ -31,7 +34,9 @@ func (x *secured) fillAndDelete(s *script) {
 	s.note("%d keys fill the store with %d bytes, and %v deletes them", keys, full, op.Kind)
 	sent := make(chan []sdk.Message, 1)
 	at, delay := s.victim(), s.between(0, time.Second)
-	time.AfterFunc(delay, func() { sent <- s.onceAs(s.t.Context(), at, asBoss, op) })
+	// The leader soon trims a history that is too long, so only a read right behind the delete shows what the delete has added.
+	look := sdk.Op{Kind: sdk.OpExists, Path: history.EntriesRoot}
+	time.AfterFunc(delay, func() { sent <- s.onceAs(s.t.Context(), at, asBoss, op, look) })
 	s.sleep(0, time.Second)
 	s.playSimple()
 	if first := <-sent; first == nil || first[0].Code != sdk.OK {
@@ -39,6 +44,8 @@ func (x *secured) fillAndDelete(s *script) {
 		if code := s.insist(op).Code; code != sdk.OK && code != sdk.CodeNoNode && code != sdk.CodeNoLease {
 			s.t.Fatalf("a delete makes no room: the full store answers %v with %v", op.Kind, code)
 		}
+	} else if recorded := int(first[1].Result.Stat.NumChildren); recorded > historyRemovals {
+		s.t.Fatalf("a delete makes no room: %v of %d keys has left a history of %d nodes", op.Kind, keys, recorded)
 	}
 	s.rest()
 	for _, i := range s.Running() {
