@@ -194,8 +194,8 @@ func (f *fleet) awaitChildren(node string, want int) {
 	})
 }
 
-// consumeSnapshot checks that the consumer of a replaced stream returns by itself, and gets a gap and every node. If Grove has
-// to repeat the declaration of the consumer, it adds a second gap. So the consumer reads until the stream is owed no gap.
+// consumeSnapshot checks that the consumer of a replaced stream returns by itself, and gets a gap and every node.
+// If Grove has to repeat the declaration, it adds a second gap. So the consumer reads until the stream is owed no gap.
 func (f *fleet) consumeSnapshot() {
 	var subjects []string // from the last gap on
 	var sequence uint64   // of the last message

@@ -35,8 +35,8 @@ func TestLeaderThatDiesDuringAWriteIsReplacedSoon(t *testing.T) {
 	}
 }
 
-// Only the follower that campaigns first has the last entry of the leader. The other follower refuses it a pre-vote, because it
-// still has a leader, and cannot win itself. The first follower leads before raft would begin its next election.
+// Only the follower that campaigns first has the last entry of the leader. The other follower refuses it a pre-vote,
+// because it still has a leader, and cannot win itself. The first follower leads before raft begins its next election.
 func TestFirstCandidateWithTheLongerLogIsElectedSoon(t *testing.T) {
 	t.Parallel()
 	for range 4 { // raft's own checks can reverse the order of the candidates

@@ -8,9 +8,9 @@ import (
 
 // RequestPreVote implements raft.WithPreVote. After a refusal, it asks once more half a heartbeat timeout later.
 //
-// A follower refuses until it has given up its leader, so it refuses the first candidate. If that candidate has the longer log,
-// the later candidates fail too, and raft would wait for an election timeout. The pause lets a later candidate that can win
-// finish its election first. Raft then ignores the second reply.
+// A follower refuses until it has given up its leader, so it refuses the first candidate. If that candidate has the
+// longer log, the later candidates fail too, and raft would wait for an election timeout. The pause lets a later candidate
+// that can win finish its election first. Raft then ignores the second reply.
 func (t *Transport) RequestPreVote(
 	id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {

@@ -50,7 +50,7 @@ func TestSavedConsumerOutlivesALackOfServers(t *testing.T) {
 	}
 }
 
-// mockJetStream starts a server without JetStream, at which a subscriber gives the answers to requests for consumers in turn.
+// mockJetStream starts a server without JetStream, at which a subscriber answers the requests for consumers.
 func mockJetStream(t *testing.T, answers []*server.ApiError) (jetstream.JetStream, <-chan server.CreateConsumerRequest) {
 	check := func(err error) {
 		if err != nil {
