@@ -34,7 +34,7 @@ func (x *secured) fillAndDelete(s *script) {
 	s.note("%d keys fill the store with %d bytes, and %v deletes them", keys, full, op.Kind)
 	sent := make(chan []sdk.Message, 1)
 	at, delay := s.victim(), s.between(0, time.Second)
-	// The leader soon trims a history that is too long, so only a read right behind the delete shows what the delete has added.
+	// The leader soon trims a history that is too long, so only a read right behind the delete shows its entries.
 	look := sdk.Op{Kind: sdk.OpExists, Path: history.EntriesRoot}
 	time.AfterFunc(delay, func() { sent <- s.onceAs(s.t.Context(), at, asBoss, op, look) })
 	s.sleep(0, time.Second)
