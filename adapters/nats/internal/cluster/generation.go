@@ -94,7 +94,8 @@ func (c *Cluster) lacksMetaVoters(ctx context.Context, status sdk.Status) bool {
 	}
 	all := c.roll.call(ctx, voters)
 	voters = slices.DeleteFunc(voters, func(id string) bool { return all.any(func(p presence) bool { return p.ID == id && !p.Joined }) })
-	return lacksQuorum(c.raftGroups(server.DEFAULT_SYSTEM_ACCOUNT)[metaGroup], voters)
+	meta, _ := c.server.Meta()
+	return lacksQuorum(meta, voters)
 }
 
 // lacksQuorum reports whether a raft group has no leader, and too few voters among this server and some other members. A

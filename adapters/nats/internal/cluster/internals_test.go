@@ -70,7 +70,7 @@ func TestServerHasItsPeerIDInAMetaGroupOfTheSizeOfItsRoutes(t *testing.T) {
 		}
 		c, _ := startRouted(t, name, routes...)
 		noError(t, c.server.Wake())
-		meta := c.raftGroups(server.DEFAULT_SYSTEM_ACCOUNT)[metaGroup]
+		meta := c.server.RaftGroups(server.DEFAULT_SYSTEM_ACCOUNT)[embedded.MetaGroup]
 		if counted := c.server.NATS.ActivePeers(); meta.ID != peerID(name) || meta.Size != size || !slices.Contains(counted, meta.ID) {
 			t.Errorf("%s is %q in a group of %d, and counts %v; want %q and %d", name, meta.ID, meta.Size, counted, peerID(name), size)
 		}
@@ -83,7 +83,7 @@ func TestCompanionLetsRaftRunAndHasNoVote(t *testing.T) {
 	system, err := c.server.ConnectAsSystem()
 	noError(t, err)
 	defer system.Close()
-	requestsForVotes, err := system.SubscribeSync("$NRG.V." + metaGroup)
+	requestsForVotes, err := system.SubscribeSync("$NRG.V." + embedded.MetaGroup)
 	noError(t, err)
 	noError(t, system.FlushTimeout(time.Minute))
 	noError(t, c.server.Wake())
@@ -91,7 +91,7 @@ func TestCompanionLetsRaftRunAndHasNoVote(t *testing.T) {
 	defer c.companion.stop()
 	_, err = requestsForVotes.NextMsg(time.Minute)
 	noError(t, err)
-	if peers := c.raftGroups(server.DEFAULT_SYSTEM_ACCOUNT)[metaGroup].Peers; len(peers) > 0 {
+	if peers := c.server.RaftGroups(server.DEFAULT_SYSTEM_ACCOUNT)[embedded.MetaGroup].Peers; len(peers) > 0 {
 		t.Errorf("the server has the peers %v", peers)
 	}
 }
@@ -137,7 +137,7 @@ func TestRemoveCopyFindsTheFoldersOfTheServer(t *testing.T) {
 	var copies []*brokenCopy
 	until(t, "both copies", func() bool {
 		copies = nil
-		for group := range c.raftGroups(server.DEFAULT_GLOBAL_ACCOUNT) {
+		for group := range c.server.RaftGroups(server.DEFAULT_GLOBAL_ACCOUNT) {
 			copies = append(copies, (&inspector{cluster: c, account: server.DEFAULT_GLOBAL_ACCOUNT}).describe(group)...)
 		}
 		return len(copies) == 2
@@ -156,7 +156,7 @@ func TestRemoveCopyFindsTheFoldersOfTheServer(t *testing.T) {
 	}
 	var left []string
 	noError(t, filepath.WalkDir(d.clustered(), func(path string, entry os.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() && !strings.Contains(path, metaGroup) {
+		if err == nil && !entry.IsDir() && !strings.Contains(path, embedded.MetaGroup) {
 			left = append(left, filepath.Base(filepath.Dir(path))+"/"+entry.Name())
 		}
 		return err

@@ -11,9 +11,6 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// metaGroup is the name of the raft group in which the servers agree on their streams and consumers.
-const metaGroup = "_meta_"
-
 // peerID returns the id under which nats-server knows the server of a member in its raft groups. Only ids survive a restart:
 // nats-server learns the name of another server when that one connects.
 func peerID(member string) string {
@@ -38,7 +35,7 @@ type roster struct {
 
 // roster returns false if this server is in no position to judge: JetStream is off, or its own member does not serve.
 func (c *Cluster) roster(status sdk.Status) (r roster, ok bool) {
-	meta, ok := c.raftGroups(server.DEFAULT_SYSTEM_ACCOUNT)[metaGroup]
+	meta, ok := c.server.Meta()
 	routes, err := c.server.NATS.Routez(nil)
 	if !ok || err != nil || !status.Serving || !isMember(status, c.self) {
 		return r, false
@@ -67,14 +64,6 @@ func (c *Cluster) roster(status sdk.Status) (r roster, ok bool) {
 
 // last reports whether this server is the only one that is left. A new server also knows no other, but expects their votes.
 func (r roster) last() bool { return len(r.members) == 1 && (len(r.former) > 0 || r.quorum == 1) }
-
-// raftGroups returns this server's state in the raft groups of an account, by their names.
-func (c *Cluster) raftGroups(account string) map[string]server.RaftzGroup {
-	if all := c.server.NATS.Raftz(&server.RaftzOptions{AccountFilter: account}); all != nil {
-		return (*all)[account]
-	}
-	return nil
-}
 
 // removeFormerMembers removes the server of one former member from the NATS cluster. That is the job of the leader's member,
 // which has admitted every server and so cannot mistake a new member for a former one. If the leader itself belongs to a

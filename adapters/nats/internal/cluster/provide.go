@@ -159,7 +159,7 @@ func (p *provider) openOwn(ctx context.Context) (err error) {
 // NATS would drop the clients' requests. A group that takes longer than an election no longer holds up the others.
 func (p *provider) awaitLeaders(context.Context) error {
 	for _, account := range []string{server.DEFAULT_SYSTEM_ACCOUNT, server.DEFAULT_GLOBAL_ACCOUNT} {
-		for _, group := range p.cluster.raftGroups(account) {
+		for _, group := range p.cluster.server.RaftGroups(account) {
 			if group.Leader == "" {
 				p.leaderless = time.Now()
 			}

@@ -61,7 +61,7 @@ func (c *Cluster) watchQuorums(ctx context.Context, shared jetstream.JetStream, 
 // stuckGroups returns the groups of an account that these servers cannot give a leader, without the consumers of a stuck
 // stream. The value is this server's copy of the consumer, and nil for a stream.
 func (c *Cluster) stuckGroups(account string, servers []string) map[stuckGroup]*server.ConsumerInfo {
-	groups, stuck := c.raftGroups(account), map[stuckGroup]*server.ConsumerInfo{}
+	groups, stuck := c.server.RaftGroups(account), map[stuckGroup]*server.ConsumerInfo{}
 	add := func(stream string, of *server.ClusterInfo, consumer *server.ConsumerInfo) bool {
 		name := cmp.Or(of, new(server.ClusterInfo)).RaftGroup
 		g, replicated := groups[name]

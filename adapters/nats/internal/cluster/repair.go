@@ -134,7 +134,7 @@ func (in *inspector) stuckLogs() (suspects []suspect) {
 		accounts = append(accounts, server.DEFAULT_SYSTEM_ACCOUNT)
 	}
 	for _, account := range accounts {
-		for name, g := range in.cluster.raftGroups(account) {
+		for name, g := range in.cluster.server.RaftGroups(account) {
 			if g.Leader != "" && g.Leader != g.ID && g.PIndex > 0 && g.PTerm < g.Term {
 				suspects = append(suspects, suspect{group: name, position: [2]uint64{g.PTerm, g.PIndex}})
 			}
@@ -178,7 +178,7 @@ func (in *inspector) ownStreams(options server.JSzOptions) (streams []server.Str
 // describe returns the copy that a raft group replicates, or nothing if that has just been deleted.
 func (in *inspector) describe(group string) []*brokenCopy {
 	const problem = "does not follow its leader"
-	if group == metaGroup {
+	if group == embedded.MetaGroup {
 		return []*brokenCopy{{what: "the list of streams", problem: problem, group: group}}
 	}
 	streams, _ := in.ownStreams(server.JSzOptions{Consumer: true, RaftGroups: true}) // the next check tries again

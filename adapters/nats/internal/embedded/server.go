@@ -237,14 +237,16 @@ func (s *Server) Stop() {
 	_ = s.lock.Close()
 }
 
-// awaitRequests waits until JetStream has carried out the requests that it has taken, or for requestsTimeout. Shutdown
-// misses a stream or a consumer that is being created, whose goroutines and open files would then stay in this process.
+// awaitRequests waits until JetStream has carried out the requests that it has taken and those that its cluster has
+// committed, or for requestsTimeout. Shutdown misses a stream or a consumer that is being created, whose goroutines and
+// open files would then stay in this process.
 func (s *Server) awaitRequests() {
 	ctx, cancel := context.WithTimeout(context.Background(), requestsTimeout)
 	defer cancel()
 	for {
 		state, err := s.NATS.Jsz(nil)
-		if err != nil || state.API.Inflight == 0 || !sleep.For(ctx, requestsInterval) {
+		meta, _ := s.Meta()
+		if err != nil || state.API.Inflight == 0 && meta.Applied >= meta.Committed || !sleep.For(ctx, requestsInterval) {
 			return
 		}
 	}

@@ -26,7 +26,7 @@ const (
 func HandOver(s *embedded.Server, log *slog.Logger) { handOver(s, log, moveTimeout, successorTimeout) }
 
 func handOver(s *embedded.Server, log *slog.Logger, forMoves, forSuccessors time.Duration) {
-	if !hasSuccessors(s.NATS) {
+	if !hasSuccessors(s) {
 		return
 	}
 	conn, err := s.ConnectAsPublisher(nats.NoReconnect())
@@ -36,10 +36,10 @@ func handOver(s *embedded.Server, log *slog.Logger, forMoves, forSuccessors time
 	defer conn.Close()
 	began := time.Now()
 	stepDownStreams(s.NATS) // first, because nothing is published until a stream has its next leader
-	moved := moveConsumers(s.NATS, connectionsOf(s, conn), forMoves)
+	moved := moveConsumers(s, connectionsOf(s, conn), forMoves)
 	// A lame duck gives up all its leads, takes no new ones, and gets no new consumers. It would close its clients much later.
 	go s.NATS.LameDuckShutdown() // ends when the server stops
-	followed := await(s.NATS, forSuccessors, func() bool { return followsOthers(s) })
+	followed := await(s, forSuccessors, func() bool { return followsOthers(s) })
 	s.DisconnectClients()
 	<-time.After(lastWordsTime)
 	log.Debug("the embedded NATS server has handed over", "consumers", moved, "leaders", followed, "took", time.Since(began))
@@ -70,17 +70,9 @@ func Leave(s *embedded.Server, peer string, log *slog.Logger) {
 }
 
 // hasSuccessors reports whether enough other servers are connected to elect one of them.
-func hasSuccessors(s *server.Server) bool {
-	meta, ok := raftGroups(s, server.DEFAULT_SYSTEM_ACCOUNT)["_meta_"]
-	return ok && meta.Size > 1 && s.NumRemotes()+1 >= meta.QuorumNeeded
-}
-
-// raftGroups returns a server's state in the raft groups of an account, by their names.
-func raftGroups(s *server.Server, account string) map[string]server.RaftzGroup {
-	if all := s.Raftz(&server.RaftzOptions{AccountFilter: account}); all != nil {
-		return (*all)[account]
-	}
-	return nil
+func hasSuccessors(s *embedded.Server) bool {
+	meta, ok := s.Meta()
+	return ok && meta.Size > 1 && s.NATS.NumRemotes()+1 >= meta.QuorumNeeded
 }
 
 // stepDownStreams gives up the lead of each stream. After a failure, the lame duck tries again.
@@ -98,20 +90,20 @@ func stepDownStreams(s *server.Server) {
 
 // moveConsumers moves the consumers that only this server has to other servers, with their places. That takes a
 // second or two, so the ordered ones stay: it is quicker to create them again.
-func moveConsumers(s *server.Server, conns connections, timeout time.Duration) (done bool) {
-	request, err := json.Marshal(server.JSApiConsumerEvacuatePeerRequest{Peer: s.Name()})
+func moveConsumers(s *embedded.Server, conns connections, timeout time.Duration) (done bool) {
+	request, err := json.Marshal(server.JSApiConsumerEvacuatePeerRequest{Peer: s.NATS.Name()})
 	if err != nil {
 		return false
 	}
 	var moving []consumerName
-	for c, info := range localConsumers(s) {
-		if hasOnlyCopy(s, c, info) && !isOrdered(info.Config) &&
+	for c, info := range localConsumers(s.NATS) {
+		if hasOnlyCopy(s.NATS, c, info) && !isOrdered(info.Config) &&
 			conns[c.streamID].PublishRequest(c.subject(server.JSApiConsumerEvacuatePeerT), conns[0].NewInbox(), request) == nil {
 			moving = append(moving, c)
 		}
 	}
 	return len(moving) == 0 || await(s, timeout, func() bool {
-		local := localConsumers(s)
+		local := localConsumers(s.NATS)
 		return !slices.ContainsFunc(moving, func(c consumerName) bool { return local[c] != nil })
 	})
 }
@@ -119,7 +111,7 @@ func moveConsumers(s *server.Server, conns connections, timeout time.Duration) (
 // followsOthers reports whether another server leads each group of a server.
 func followsOthers(s *embedded.Server) bool {
 	for _, account := range append(s.AccountsWithStreams(), server.DEFAULT_SYSTEM_ACCOUNT) {
-		for _, group := range raftGroups(s.NATS, account) {
+		for _, group := range s.RaftGroups(account) {
 			if !group.Observer || group.Size > 1 && (group.Leader == "" || group.Leader == group.ID) {
 				return false
 			}
@@ -129,7 +121,7 @@ func followsOthers(s *embedded.Server) bool {
 }
 
 // await reports whether done has come true. It gives up after timeout, or when too many other servers have stopped.
-func await(s *server.Server, timeout time.Duration, done func() bool) bool {
+func await(s *embedded.Server, timeout time.Duration, done func() bool) bool {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for end := time.Now().Add(timeout); !done(); <-tick.C {

@@ -33,7 +33,7 @@ func TestLameDuckObservesItsGroupsAndServesItsClients(t *testing.T) {
 	conn, err := s.ConnectAsPublisher(nats.Timeout(hangTimeout), nats.NoReconnect())
 	must(t, err)
 	defer conn.Close()
-	observes := func() bool { return raftGroups(s.NATS, server.DEFAULT_SYSTEM_ACCOUNT)["_meta_"].Observer }
+	observes := func() bool { meta, _ := s.Meta(); return meta.Observer }
 	if observes() {
 		t.Fatal("the server is an observer from its start")
 	}
