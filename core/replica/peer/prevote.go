@@ -1,16 +1,20 @@
 package peer
 
 import (
+	"time"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
-// RequestPreVote implements raft.WithPreVote. After a refusal, it asks once more half a heartbeat timeout later.
+// RequestPreVote implements raft.WithPreVote. After a refusal, it pauses and asks once more.
 //
 // A follower refuses until it has given up its leader, so it refuses the first candidate. If that candidate has the
-// longer log, the later candidates fail too, and raft would wait for an election timeout. The pause lets a later candidate
-// that can win finish its election first. Raft then ignores the second reply.
+// longer log, the later candidates fail too, and raft would wait for an election timeout.
+//
+// Followers campaign at most a quarter of a heartbeat timeout apart, and the pause has a quarter for each voter of a
+// majority. So the candidate that completes a majority wins first, if it can. Raft then ignores the second reply.
 func (t *Transport) RequestPreVote(
 	id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
@@ -19,7 +23,8 @@ func (t *Transport) RequestPreVote(
 	if err != nil || resp.Granted || resp.Term > req.Term || l == nil {
 		return err
 	}
-	if !sleep.For(t.ctx, l.ReloadableConfig().HeartbeatTimeout/2) {
+	majority := len(l.voters())/2 + 1
+	if !sleep.For(t.ctx, time.Duration(majority)*l.ReloadableConfig().HeartbeatTimeout/4) {
 		return nil
 	}
 	*resp = raft.RequestPreVoteResponse{}

@@ -79,7 +79,7 @@ func (t *Transport) winsPreVote(l *local, term uint64) bool {
 	for _, voter := range voters {
 		asking.Go(func() {
 			var reply raft.RequestPreVoteResponse
-			if t.RequestPreVote(voter.ID, voter.Address, &request, &reply) == nil && reply.Granted {
+			if t.sendPreVote(voter.ID, voter.Address, &request, &reply) == nil && reply.Granted {
 				granted.Add(1)
 			}
 		})

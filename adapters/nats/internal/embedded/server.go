@@ -239,7 +239,7 @@ func (s *Server) Stop() {
 
 // awaitRequests waits until JetStream has carried out the requests that it has taken and those that its cluster has
 // committed, or for requestsTimeout. Shutdown misses a stream or a consumer that is being created, whose goroutines and
-// open files would then stay in this process.
+// open files would then stay in this process. That can still happen while the server recovers or catches up.
 func (s *Server) awaitRequests() {
 	ctx, cancel := context.WithTimeout(context.Background(), requestsTimeout)
 	defer cancel()

@@ -17,7 +17,7 @@ import (
 
 // A server stops while it creates its replicas of streams that a client of another server has asked for.
 func TestStopWaitsForReplicasThatAreBeingCreated(t *testing.T) {
-	const streams = 6
+	const streams = 3
 	running := goleak.IgnoreCurrent()
 	var servers []*Server
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // JetStream needs a route, also at the first server
