@@ -67,7 +67,8 @@ func (r *Rehearsal) install(ctx context.Context) error {
 		return err
 	}
 	op := &sdk.Op{Kind: sdk.OpCreate, Path: sdk.JoinPath(admit.RulesRoot, r.name), Data: data}
-	if verdict := r.door.Judge(ctx, 0, nil, op); verdict.Refusal != nil {
+	author := []sdk.Identity{sdk.Super} // as in update. For another author, the door would load the module again
+	if verdict := r.door.Judge(ctx, 0, author, op); verdict.Refusal != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/grove-coordination/grove/core/admit"
@@ -105,6 +106,28 @@ func expect(t *testing.T, what string, got, want []string) {
 	t.Helper()
 	if !slices.Equal(got, want) {
 		t.Errorf("%s:\n%s\nwant\n%s", what, strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+// countingEngine counts the modules that it loads.
+type countingEngine struct{ loads atomic.Int32 }
+
+func (e *countingEngine) Load(ctx context.Context, m sdk.Module) (sdk.Validator, error) {
+	e.loads.Add(1)
+	return modules.Load(ctx, m)
+}
+
+// A second load would delay the first write, which fails if the module is not there within a minute.
+func TestRehearsalLoadsItsModuleOnce(t *testing.T) {
+	engine := new(countingEngine)
+	r, err := Open(t.Context(), engine, Config{Rule: admit.Rule{Module: digest("fails"), Paths: []string{"/*"}}, Code: []byte("fails")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	count, err := r.Scan(t.Context(), nodes{"/": "", "/a": "5"}, "/", gather(new([]string)))
+	if loads := engine.loads.Load(); err != nil || count.Judged != 1 || loads != 1 {
+		t.Errorf("%+v, %v, after %d loads", count, err, loads)
 	}
 }
 
