@@ -110,7 +110,9 @@ func TestAPoolOfSessionsIsNoLeak(t *testing.T) {
 	}
 	var last Result
 	list := append(checks[1:3:3], step{"life cycle", false, lifeCycle})
-	_, err = runChecks(t.Context(), Subject{Path: self, Args: []string{"program", "keeps a pool"}}, list, func(r Result) { last = r })
+	// The client waits for its answers, so the program has opened a session when the client ends.
+	subject := Subject{Path: self, Args: []string{"program", "keeps a pool"}, Client: []string{self, "program", "client"}}
+	_, err = runChecks(t.Context(), subject, list, func(r Result) { last = r })
 	if err != nil || last.Check != "life cycle" || last.Outcome != OK {
 		t.Errorf("%+v, %v", last, err)
 	}
