@@ -13,19 +13,20 @@ import (
 // trim drops the oldest files while the others reach far enough, while they are too old, or while the disk is short.
 func (w *writer) trim() {
 	blocks := w.blocks()
-	w.folder.SetStored(measure(blocks).stored)
+	stored := fileBytes(blocks)
+	w.folder.SetStored(stored)
 	w.room = w.folder.Room()
 	var through *block
 	for len(blocks) > 0 {
 		first := firstFile(blocks)
 		last := first[len(first)-1]
 		if measure(blocks[len(first):]).weight < w.cfg.Bytes && !w.isOld(last) {
-			if measure(blocks).stored <= w.room {
+			if stored <= w.room {
 				break
 			}
 			w.noteShortened()
 		}
-		through, blocks = last, blocks[len(first):]
+		through, blocks, stored = last, blocks[len(first):], stored-fileBytes(first)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -36,6 +37,15 @@ func (w *writer) trim() {
 	case w.room <= 0: // no state has been loaded yet, perhaps for lack of space
 		w.index.blocks, w.torn, w.untidy = nil, nil, true
 	}
+}
+
+// fileBytes returns the bytes of some blocks and of the heads of their files.
+func fileBytes(blocks []*block) int64 {
+	sum := measure(blocks).stored
+	for ; len(blocks) > 0; blocks = blocks[len(firstFile(blocks)):] {
+		sum += blocks[0].file.headSize()
+	}
+	return sum
 }
 
 // isOld reports whether a block is older than Config.Age on the steady clock. None is before the state is loaded.
