@@ -26,8 +26,8 @@ import (
 // candidateStep is the time between two followers: enough for one to be refused before the next one asks.
 const candidateStep = 25 * time.Millisecond
 
-// stepFor returns that time for an election timeout. A raised one stands for ten round trips, and an election takes two.
-// With a shorter step, distant followers often split their votes.
+// stepFor returns that time for an election timeout. A raised timeout is about ten round trips, and an election takes
+// two round trips. With a shorter step, distant followers often split their votes.
 func stepFor(scale timescale.Scale) time.Duration {
 	if time.Duration(scale) <= timescale.Default {
 		return candidateStep

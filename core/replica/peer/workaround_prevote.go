@@ -2,8 +2,8 @@ package peer
 
 import "github.com/hashicorp/raft"
 
-// Workaround: hashicorp/raft grants a pre-vote only to a voter of its own member list, and that list may be old: n1 gives
-// n2 and n3 a vote and dies, n3 has neither entry, and n2 needs n3.
+// Workaround: hashicorp/raft grants a pre-vote only to a voter of its own member list, and that list may be old.
+// For example, n1 promotes n2 and n3 to voters and fails. n3 has neither entry, and n2 needs the pre-vote of n3.
 //
 // Without it such a cluster has no leader although a majority is up. Delete this file when raft grants a pre-vote by the log
 // alone.
