@@ -104,7 +104,7 @@ type Server struct {
 	awake          chan struct{} // see Awake
 	outdated       chan struct{} // see Outdated
 	outdate        func()        // closes it
-	stopWatching   func()        // ends the goroutines of limitUnread and dismissClients
+	stopWatching   func()        // ends the goroutines of limitUnread, dismissClients and limitBlocks
 	lock           io.Closer     // holds the lock of StoreDir
 
 	subscriptions *Subscriptions
@@ -171,6 +171,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	life, end := context.WithCancel(context.Background())
 	watching.Go(func() { s.limitUnread(life) })
 	watching.Go(func() { s.dismissClients(life) })
+	watching.Go(func() { s.limitBlocks(life) })
 	s.loginAccounts.plain, s.loginAccounts.withJetStream = sharedSubjects(c, s.diversion.pass)
 	if s.life = life; c.Accounts != nil {
 		s.accounts = c.Accounts(s)

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/cmd/internal/checks/program"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
@@ -35,16 +36,77 @@ func (m *member) awaitDirectories(streams int) {
 	})
 }
 
-func TestEndedStreamLeavesNothingOnAnyMember(t *testing.T) {
-	ctx, all := t.Context(), newMembers(t, program.Grove(t), 3)
-	first, absent := all[0], all[2]
+// startCluster starts three members.
+func startCluster(t *testing.T) []*member {
+	all := newMembers(t, program.Grove(t), 3)
 	for _, m := range all {
 		must(t, m.Start(m.flags...))
 	}
 	for _, m := range all {
-		m.token = first.token
+		m.token = all[0].token
 		m.logIn()
 	}
+	return all
+}
+
+// Every stream gets the changes of a public node. They add up to megabytes, and then go on slowly.
+func TestSteadyChangesLeaveLittleInTheMemoryOfEachStream(t *testing.T) {
+	const streams, perStream, sharedStream = 16, 2 << 20, 12 << 20
+	const changes, size = 150, 40_000
+	ctx, all := t.Context(), startCluster(t)
+	first := all[0]
+	for i := range streams {
+		must(t, first.addTeam(ctx, fmt.Sprint("team", i)))
+	}
+	change := func(bytes int) {
+		_, err := first.session.Do(ctx, sdk.Op{Kind: sdk.OpPut, Path: "/public", Data: make([]byte, bytes), ACL: sdk.OpenACL()})
+		must(t, err)
+	}
+	// heap returns the largest of several measurements, because NATS drops each block for a moment every ten seconds.
+	heap := func(m *member) (most int64) {
+		for range 3 {
+			change(1)
+			most = max(most, m.liveHeap("nats/"))
+		}
+		return most
+	}
+	var before []int64
+	for _, m := range all {
+		m.awaitDirectories(streams)
+		before = append(before, heap(m))
+	}
+	for range changes {
+		change(size)
+	}
+	for i, m := range all {
+		eventually(t, func() error { return m.checkStored(streams, changes*size) })
+		eventually(t, func() error {
+			grown := heap(m) - before[i]
+			if grown > streams*perStream+sharedStream {
+				return fmt.Errorf("the heap of NATS on %s has grown by %d MiB for %d streams", m.ID, grown>>20, streams)
+			}
+			return nil
+		})
+	}
+}
+
+// checkStored returns an error unless the member's copies of the account streams have at least so many bytes each.
+func (m *member) checkStored(streams int, each int64) error {
+	var stored int64
+	for name, info := range m.walk() {
+		if strings.Contains(name, "/grove-home-") && path.Ext(name) == ".blk" {
+			stored += info.Size()
+		}
+	}
+	if stored < int64(streams)*each {
+		return fmt.Errorf("%s has stored %d bytes of %d streams", m.ID, stored, streams)
+	}
+	return nil
+}
+
+func TestEndedStreamLeavesNothingOnAnyMember(t *testing.T) {
+	ctx, all := t.Context(), startCluster(t)
+	first, absent := all[0], all[2]
 	for _, name := range []string{"stays", "early", "late"} {
 		must(t, first.addTeam(ctx, name))
 	}
