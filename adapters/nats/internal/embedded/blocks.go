@@ -12,9 +12,9 @@ import (
 	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
-// While a stream gets a message every few seconds, nats-server keeps its newest block of messages in memory. A block grows
-// to 8 MiB, so even slow changes would exhaust the memory of a member with many account streams. No option sets the size of
-// a block. So this file sets a private field, under the locks that nats-server uses.
+// While a stream gets a message every few seconds, nats-server keeps its newest block of messages in memory, and the newest
+// block of its Raft log. These blocks grow to 8 and 4 MiB, so even slow changes would exhaust the memory of a member with
+// many account streams. No option sets the size of a block. So this file sets a private field, under nats-server's locks.
 const (
 	accountBlockBytes = 1 << 20 // the size of a pooled buffer; the next size is 4 MiB
 	blocksInterval    = time.Second
@@ -26,38 +26,50 @@ func (s *Server) limitBlocks(ctx context.Context) {
 	for sleep.For(ctx, sleep.ToNext(blocksInterval)) {
 		for _, streamAccount := range s.streamAccounts.All() {
 			if err := setBlockSize(streamAccount.account, accountBlockBytes); err != nil {
-				s.log.log.Warn("each account stream can take 8 MiB of memory with this version of nats-server", "error", err)
+				s.log.log.Warn("each account stream can take 12 MiB of memory with this version of nats-server", "error", err)
 				return
 			}
 		}
 	}
 }
 
-// setBlockSize sets the size of the blocks of an account's streams. It fails if nats-server has other fields, which can
-// happen in a program that embeds Grove and requires a later version.
+// setBlockSize sets the size of the blocks of an account's streams and their Raft logs. It fails if nats-server has other
+// fields, which can happen in a program that embeds Grove and requires a later version.
 func setBlockSize(account *server.Account, bytes uint64) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("set the size of blocks: %v", cause)
 		}
 	}()
-	for _, jetStream := range pointersIn(account, "js") {
-		for _, stream := range pointersIn(jetStream, "streams") {
-			store := stream.(interface{ Store() server.StreamStore }).Store()
-			if store != nil && store.Type() == server.FileStorage {
-				config, mu := privateField(store, "fcfg").Addr().Interface().(*server.FileStoreConfig), mutexOf(store)
-				mu.Lock()
-				config.BlockSize = bytes
-				mu.Unlock()
-			}
+	for _, store := range storesOf(account) {
+		if store.(server.WAL).Type() == server.FileStorage {
+			config := privateField(store, "fcfg").Addr().Interface().(*server.FileStoreConfig)
+			mu := privateField(store, "mu").Addr().Interface().(*sync.RWMutex)
+			mu.Lock()
+			config.BlockSize = bytes
+			mu.Unlock()
 		}
 	}
 	return nil
 }
 
-// pointersIn returns the values of a private map, or the value of a private pointer unless it is nil.
-func pointersIn(owner any, name string) (pointers []any) {
-	mu := mutexOf(owner)
+// storesOf returns the stores of an account's streams, and those of their Raft logs.
+func storesOf(account *server.Account) (stores []any) {
+	for _, jetStream := range pointersIn(account, "mu", "js") {
+		for _, stream := range pointersIn(jetStream, "mu", "streams") {
+			stores = append(stores, pointersIn(stream, "mu", "store")...)
+			for _, node := range pointersIn(stream, "mu", "node") {
+				stores = append(stores, pointersIn(node, "RWMutex", "wal")...)
+			}
+		}
+	}
+	return stores
+}
+
+// pointersIn returns the values of a private map, or the value of another private field unless it is nil. The field lock
+// guards that field.
+func pointersIn(owner any, lock, name string) (pointers []any) {
+	mu := privateField(owner, lock).Addr().Interface().(*sync.RWMutex)
 	mu.RLock()
 	defer mu.RUnlock()
 	switch field := privateField(owner, name); {
@@ -69,10 +81,6 @@ func pointersIn(owner any, name string) (pointers []any) {
 		pointers = append(pointers, field.Interface())
 	}
 	return pointers
-}
-
-func mutexOf(owner any) *sync.RWMutex {
-	return privateField(owner, "mu").Addr().Interface().(*sync.RWMutex)
 }
 
 // privateField returns a field of the struct to which owner points. It panics if the struct has no such field.

@@ -33,17 +33,26 @@ func TestAccountStreamHasSmallBlocks(t *testing.T) {
 		}
 		run()
 		run()
-		files, err := filepath.Glob(filepath.Join(config.StoreDir, "*", StreamAccountName(1), "streams", "S", "msgs", "*.blk"))
-		noError(t, err)
-		if len(files) != 2*blocks {
-			t.Errorf("the stream has %d blocks, want %d", len(files), 2*blocks)
-		}
-		for _, file := range files {
-			info, err := os.Stat(file)
-			noError(t, err)
-			if info.Size() > 1<<20 {
-				t.Errorf("the block %s has %d bytes", info.Name(), info.Size())
-			}
+		if got := checkBlocks(t, filepath.Join(config.StoreDir, "*", StreamAccountName(1), "streams", "S")); got != 2*blocks {
+			t.Errorf("the stream has %d blocks, want %d", got, 2*blocks)
 		}
 	})
+}
+
+// checkBlocks expects that the store which matches a pattern has blocks of at most 1 MiB, and returns their number.
+func checkBlocks(t *testing.T, store string) int {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(store, "msgs", "*.blk"))
+	noError(t, err)
+	if len(files) == 0 {
+		t.Errorf("%s has no blocks", store)
+	}
+	for _, file := range files {
+		info, err := os.Stat(file)
+		noError(t, err)
+		if info.Size() > 1<<20 {
+			t.Errorf("the block %s has %d bytes", file, info.Size())
+		}
+	}
+	return len(files)
 }

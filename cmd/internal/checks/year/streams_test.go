@@ -5,6 +5,7 @@ package year
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"path"
 	"slices"
 	"strings"
@@ -49,17 +50,20 @@ func startCluster(t *testing.T) []*member {
 	return all
 }
 
-// Every stream gets the changes of a public node. They add up to megabytes, and then go on slowly.
+// Every stream gets the changes of a public node. The node gets megabytes of changes, and then only small ones.
 func TestSteadyChangesLeaveLittleInTheMemoryOfEachStream(t *testing.T) {
-	const streams, perStream, sharedStream = 16, 2 << 20, 12 << 20
+	const streams, perStream, sharedStream = 16, 3 << 20, 12 << 20
 	const changes, size = 150, 40_000
 	ctx, all := t.Context(), startCluster(t)
 	first := all[0]
 	for i := range streams {
 		must(t, first.addTeam(ctx, fmt.Sprint("team", i)))
 	}
+	random := rand.NewChaCha8([32]byte{}) // NATS compresses the entries of its Raft logs
 	change := func(bytes int) {
-		_, err := first.session.Do(ctx, sdk.Op{Kind: sdk.OpPut, Path: "/public", Data: make([]byte, bytes), ACL: sdk.OpenACL()})
+		data := make([]byte, bytes)
+		_, _ = random.Read(data) // it never fails
+		_, err := first.session.Do(ctx, sdk.Op{Kind: sdk.OpPut, Path: "/public", Data: data, ACL: sdk.OpenACL()})
 		must(t, err)
 	}
 	// heap returns the largest of several measurements, because NATS drops each block for a moment every ten seconds.
