@@ -97,12 +97,13 @@ func (m *member) repeat(k kind, from, to int) {
 }
 
 // replaceLog pushes all earlier entries out of the Raft log, which has its own limits and would hide a small leak. The
-// writes fail, so neither the tree nor a stream gets them.
+// writes fail, so neither the tree nor a stream gets them. Then it waits for NATS, whose unpublished changes take megabytes.
 func (m *member) replaceLog() {
 	for range 140 { // the bytes that the log keeps behind a snapshot, and one file
 		m.failToWrite(1_000_000)
 	}
 	m.settle()
+	m.awaitPublished()
 }
 
 func (m *member) failToWrite(bytes int) {
@@ -202,7 +203,6 @@ func (m *member) cost() cost {
 // machine's load. The member gets no large write after the start, because the log's buffers would vary by megabytes.
 func (m *member) startCost() cost {
 	m.replaceLog()
-	m.awaitPublished()
 	m.restart()
 	work := m.profile("heap?debug=1", `# Mallocs = `) + m.profile("nats/heap?debug=1", `# Mallocs = `)
 	return cost{startWork: work, heap: m.liveHeap(""), natsHeap: m.liveHeap("nats/"), files: int64(len(m.walk()))}
