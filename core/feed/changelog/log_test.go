@@ -21,6 +21,7 @@ import (
 	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/core/state/store"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // member has a log and the state that it follows.
@@ -187,6 +188,25 @@ func TestFilesGiveWayBeforeTheDiskIsShort(t *testing.T) {
 		}
 		if health := m.Health(); health.Holes != 0 || strings.Count(m.logged.String(), "to leave room") != 1 {
 			t.Errorf("%+v, and the log says: %s", health, &m.logged)
+		}
+	})
+}
+
+// The disk shrinks until the files, with their heads, take one byte more than their half.
+func TestHeadsOfFilesCountTowardTheShareOfTheDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const minFree = 1_000_000
+		small := new(smallDisk)
+		small.size.Store(10 * minFree)
+		m := startOn(t, blockfiles.Config{MinFree: minFree, Disk: small}, Config{Bytes: 1 << 20}, 1<<20, nil)
+		small.member.Store(m)
+		m.write(300)
+		sleep.For(t.Context(), 2*blockfiles.Interval)
+		room := m.onDisk() - 1
+		small.size.Store(minFree + 2*room)
+		sleep.For(t.Context(), 2*blockfiles.Interval)
+		if m.onDisk() > room || m.onDisk() == 0 {
+			t.Errorf("the files take %d bytes of %d", m.onDisk(), room)
 		}
 	})
 }
