@@ -52,6 +52,9 @@ func TestNothingGrowsWithWhatCameAndWent(t *testing.T) {
 			m := newMembers(t, grove, 1, shortMemory...)[0]
 			m.start()
 			m.repeat(k, 0, k.n)
+			if testing.Short() {
+				t.Skip("the race detector has seen this kind come and go, and would make the measurement take minutes")
+			}
 			for range 3 { // these writes fill the streams, so they have all their files
 				m.settle()
 			}
