@@ -135,6 +135,11 @@ func (t *trial) torment(ctx context.Context, until time.Time) error {
 		if !more || t.whole != nil && t.whole.report.Failed() {
 			break
 		}
+		if t.whole != nil && kind.lasts.most >= streamPatience {
+			if err := t.awaitReplicas(ctx); err != nil {
+				return fmt.Errorf("before %s: %w", kind.label(), err)
+			}
+		}
 		n, lasts := t.aim(kind)
 		fmt.Fprintf(t.cfg.Out, "%s  %s: %s for %v\n", time.Now().Format("15:04:05"), n.ID, kind.label(), lasts.Round(time.Millisecond))
 		if err := t.suffer(ctx, kind, n, lasts); err != nil {
