@@ -9,15 +9,15 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// CheckReplicas returns an error unless every server has a current replica of each team's streams and their consumers.
-func (ts *Teams) CheckReplicas(ctx context.Context) error {
+// ReplicaChecks returns a check for each stream of a team. A check returns an error unless every server has a current
+// replica of the stream and of its consumer.
+func (ts *Teams) ReplicaChecks() (checks []func(context.Context) error) {
 	for _, t := range ts.teams {
-		err := errors.Join(t.checkReplicas(ctx, forAccountStream), t.checkReplicas(ctx, forTokenStream))
-		if err != nil {
-			return fmt.Errorf("a stream of %s: %w", t.name, err)
+		for _, kind := range []secretKind{forAccountStream, forTokenStream} {
+			checks = append(checks, func(ctx context.Context) error { return t.checkReplicas(ctx, kind) })
 		}
 	}
-	return nil
+	return checks
 }
 
 func (t *team) checkReplicas(ctx context.Context, kind secretKind) error {
