@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -43,12 +44,11 @@ func (t *team) checkReplicas(ctx context.Context, kind secretKind) error {
 
 // CheckGroup returns an error unless a stream or a consumer has a current replica on so many servers.
 func CheckGroup(group *jetstream.ClusterInfo, servers int) error {
-	const mostReplicas = 5 // the limit of NATS
-	current := 1           // the leader has answered
+	current := 1 // the leader has answered
 	if group != nil {
 		current += len(slices.DeleteFunc(slices.Clone(group.Replicas), func(p *jetstream.PeerInfo) bool { return !p.Current }))
 	}
-	if want := min(servers, mostReplicas); current < want {
+	if want := min(servers, server.StreamMaxReplicas); current < want {
 		return fmt.Errorf("only %d of %d replicas are current", current, want)
 	}
 	return nil
