@@ -2,8 +2,6 @@ package embedded
 
 import (
 	"context"
-	"fmt"
-	"reflect"
 	"sync"
 	"time"
 
@@ -25,7 +23,7 @@ const (
 func (s *Server) limitBlocks(ctx context.Context) {
 	for sleep.For(ctx, sleep.ToNext(blocksInterval)) {
 		for _, streamAccount := range s.streamAccounts.All() {
-			if err := setBlockSize(streamAccount.account, accountBlockBytes); err != nil {
+			if err := withPrivateFields(func() { setBlockSize(streamAccount.account, accountBlockBytes) }); err != nil {
 				s.log.log.Warn("each account stream can take 12 MiB of memory with this version of nats-server", "error", err)
 				return
 			}
@@ -33,14 +31,8 @@ func (s *Server) limitBlocks(ctx context.Context) {
 	}
 }
 
-// setBlockSize sets the size of the blocks of an account's streams and their Raft logs. It fails if nats-server has other
-// fields, which can happen in a program that embeds Grove and requires a later version.
-func setBlockSize(account *server.Account, bytes uint64) (err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("set the size of blocks: %v", cause)
-		}
-	}()
+// setBlockSize sets the size of the blocks of an account's streams and their Raft logs.
+func setBlockSize(account *server.Account, bytes uint64) {
 	for _, store := range storesOf(account) {
 		if store.(server.WAL).Type() == server.FileStorage {
 			config := privateField(store, "fcfg").Addr().Interface().(*server.FileStoreConfig)
@@ -50,7 +42,6 @@ func setBlockSize(account *server.Account, bytes uint64) (err error) {
 			mu.Unlock()
 		}
 	}
-	return nil
 }
 
 // storesOf returns the stores of an account's streams, and those of their Raft logs.
@@ -64,27 +55,4 @@ func storesOf(account *server.Account) (stores []any) {
 		}
 	}
 	return stores
-}
-
-// pointersIn returns the values of a private map, or the value of another private field unless it is nil. The field lock
-// guards that field.
-func pointersIn(owner any, lock, name string) (pointers []any) {
-	mu := privateField(owner, lock).Addr().Interface().(*sync.RWMutex)
-	mu.RLock()
-	defer mu.RUnlock()
-	switch field := privateField(owner, name); {
-	case field.Kind() == reflect.Map:
-		for _, value := range field.Seq2() {
-			pointers = append(pointers, value.Interface())
-		}
-	case !field.IsNil():
-		pointers = append(pointers, field.Interface())
-	}
-	return pointers
-}
-
-// privateField returns a field of the struct to which owner points. It panics if the struct has no such field.
-func privateField(owner any, name string) reflect.Value {
-	field := reflect.ValueOf(owner).Elem().FieldByName(name)
-	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
 }

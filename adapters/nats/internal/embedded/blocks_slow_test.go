@@ -22,7 +22,7 @@ func TestRaftLogOfAnAccountStreamHasSmallBlocks(t *testing.T) {
 		_, err := account.JetStream.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S", Replicas: 2})
 		return err == nil && leader.NATS.JetStreamIsStreamCurrent(account.Name, "S")
 	})
-	noError(t, setBlockSize(account.account, accountBlockBytes))
+	setBlockSize(account.account, accountBlockBytes)
 	random, data := rand.NewChaCha8([32]byte{}), make([]byte, 100_000) // the Raft log is compressed
 	for range 30 {
 		_, _ = random.Read(data) // it never fails

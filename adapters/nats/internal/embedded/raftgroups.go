@@ -18,3 +18,21 @@ func (s *Server) Meta() (server.RaftzGroup, bool) {
 	meta, ok := s.RaftGroups(server.DEFAULT_SYSTEM_ACCOUNT)[MetaGroup]
 	return meta, ok
 }
+
+// stopMetaGroup stops the server's node of [MetaGroup], so that Shutdown stores no snapshot of that group. After a start or
+// a catch-up, nats-server applies the list of consumers in a batch. A Shutdown during that batch skips the remaining
+// consumers, and then stores the incomplete list as a snapshot. After its next start the server would delete those
+// consumers, and as the leader it would create them again without their offsets. No exported state shows such a batch.
+func (s *Server) stopMetaGroup() {
+	err := withPrivateFields(func() {
+		for _, pointer := range pointersIn(s.NATS, "rnMu", "raftNodes") {
+			if node := pointer.(server.RaftNode); node.Group() == MetaGroup {
+				_ = node.StepDown() // fails if the node does not lead
+				node.Stop()
+			}
+		}
+	})
+	if err != nil {
+		s.log.log.Warn("a stop right after a start can lose durable consumers with this version of nats-server", "error", err)
+	}
+}

@@ -232,6 +232,7 @@ func (s *Server) Stop() {
 		account.JetStream.Conn().Close()
 	}
 	s.awaitRequests()
+	s.stopMetaGroup()
 	s.NATS.Shutdown()
 	s.NATS.WaitForShutdown()
 	s.diversion.close()
