@@ -78,7 +78,9 @@ func (c *consumer) see(change natsmirror.StreamChange) {
 	c.note(Streams, c.excused || len(lacks) == 0, "got write %d at zxid %d, but neither the writes %v nor a gap",
 		got.Number, change.Zxid, lacks)
 	c.reached, c.excused = got.Number, false
-	if c.reached >= c.of.acknowledged.Load() {
+	if acknowledged := c.of.acknowledged.Load(); c.reached >= acknowledged {
 		c.successes.Add(1)
+	} else {
+		c.lastError.Store(fmt.Sprintf("%s: it is behind, at write %d of %d", c.server, c.reached, acknowledged))
 	}
 }
