@@ -118,6 +118,12 @@ func TestHandOverMovesAConsumerWithItsPlace(t *testing.T) {
 	if host.NATS.JetStreamIsLeader() || host.NATS.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, "S") || !followsOthers(host.Server) {
 		t.Error("the server still leads, or knows no successor")
 	}
+	host.DisconnectClients()
+	clients, err := host.NATS.Connz(nil)
+	must(t, err)
+	if !slices.ContainsFunc(clients.Conns, func(c *server.ConnInfo) bool { return c.Name == handOverClient }) {
+		t.Error("no client keeps the lame duck from shutting down by itself")
+	}
 	host.kill(t, others)
 	split(t, others, func(n *node) bool { return leads(n.Server.NATS, consumerName{0, "S", "d"}) })
 	inbox = subscribe(t, js.Conn(), "inbox2")

@@ -21,6 +21,8 @@ const (
 	pollInterval     = 10 * time.Millisecond
 )
 
+const handOverClient = "grove-handover" // the name of the connection
+
 // HandOver passes all that a server leads to the other servers of its NATS cluster, and waits until they have taken it. The
 // server then has no clients, and the caller must stop it. Its clients find all leaders in place when they reconnect.
 func HandOver(s *embedded.Server, log *slog.Logger) { handOver(s, log, moveTimeout, successorTimeout) }
@@ -29,11 +31,11 @@ func handOver(s *embedded.Server, log *slog.Logger, forMoves, forSuccessors time
 	if !hasSuccessors(s) {
 		return
 	}
-	conn, err := s.ConnectAsPublisher(nats.NoReconnect())
+	// This connection ends with the server. A lame duck without clients would shut down without the precautions of Stop.
+	conn, err := s.ConnectAsPublisher(nats.NoReconnect(), nats.Name(handOverClient))
 	if err != nil {
 		return // the server has stopped already
 	}
-	defer conn.Close()
 	began := time.Now()
 	stepDownStreams(s.NATS) // first, because nothing is published until a stream has its next leader
 	moved := moveConsumers(s, connectionsOf(s, conn), forMoves)
