@@ -37,6 +37,25 @@ func TestGroupLacksItsQuorum(t *testing.T) {
 	}
 }
 
+// A server that is cut off must replace no stream, also while it still takes itself for the leader.
+func TestMetaGroupWorksOnlyWithALeaderAndAQuorum(t *testing.T) {
+	for _, c := range []struct {
+		name, leader string
+		reached      []string
+		want         bool
+	}{
+		{"two of three", "n1", []string{"n1", "n2"}, true},
+		{"two of three hold an election", "", []string{"n1", "n2"}, false},
+		{"the leader is alone", "n1", []string{"n1"}, false},
+		{"the leader reaches only a member without a vote", "n1", []string{"n1", "n4"}, false},
+	} {
+		r := roster{leader: c.leader, quorum: 2, members: []string{"n1", "n2", "n3"}}
+		if got := r.worksWith(c.reached); got != c.want {
+			t.Errorf("%s: %v, want %v", c.name, got, c.want)
+		}
+	}
+}
+
 // A member deletes its copies when it hears of a newer generation, and keeps the copies that it gets in that generation.
 func TestMemberEntersANewerGeneration(t *testing.T) {
 	d := dirs(t.TempDir())

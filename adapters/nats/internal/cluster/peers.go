@@ -65,6 +65,13 @@ func (c *Cluster) roster(status sdk.Status) (r roster, ok bool) {
 // last reports whether this server is the only one that is left. A new server also knows no other, but expects their votes.
 func (r roster) last() bool { return len(r.members) == 1 && (len(r.former) > 0 || r.quorum == 1) }
 
+// worksWith reports whether the meta group has a leader, and a quorum among the servers of some members. A leader without
+// a quorum keeps its role for up to 20 s. The group carries out the requests of that time when the others return.
+func (r roster) worksWith(members []string) bool {
+	voters := slices.DeleteFunc(slices.Clone(r.members), func(id string) bool { return !slices.Contains(members, id) })
+	return r.leader != "" && len(voters) >= r.quorum
+}
+
 // removeFormerMembers removes the server of one former member from the NATS cluster. That is the job of the leader's member,
 // which has admitted every server and so cannot mistake a new member for a former one. If the leader itself belongs to a
 // former member, the others do it.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -32,11 +33,15 @@ func (c *Cluster) watchQuorums(ctx context.Context, shared jetstream.JetStream, 
 		status, _ := c.host.Status(ctx) // without one there is no roster
 		servers := c.Servers(ctx)
 		c.roll.update(func(self *presence) { self.Reaches = slices.Clone(servers) })
-		if r, ok := c.roster(status); !ok || r.allUp || r.leader == "" || len(r.former) > 0 {
+		r, ok := c.roster(status)
+		if !ok || r.allUp || len(r.former) > 0 {
 			return nil
 		}
 		for _, p := range c.callRoll(ctx) { // a group may work without this server
 			servers = slices.Compact(slices.Sorted(slices.Values(append(servers, p.Reaches...))))
+		}
+		if !r.worksWith(servers) {
+			return nil
 		}
 		accounts := map[string]jetstream.JetStream{server.DEFAULT_GLOBAL_ACCOUNT: shared}
 		for _, account := range c.server.StreamAccounts().All() {
@@ -111,7 +116,11 @@ func (c *Cluster) replace(ctx context.Context, js jetstream.JetStream, g stuckGr
 	}
 	places := []place{{Config: *own.Config, Position: at.Position, Unread: at.Unread}}
 	for again := err == nil; again; again = err != nil && sleep.For(ctx, retryDelay) {
-		err = addConsumers(ctx, js, stream, places, debts, c.log)
+		if _, exists := c.server.RaftGroups(g.account)[g.name]; exists { // if it answered, the deletion would be the last step
+			err = errors.New("NATS has not deleted the consumer yet")
+		} else {
+			err = addConsumers(ctx, js, stream, places, debts, c.log)
+		}
 	}
 	return err
 }
