@@ -276,6 +276,8 @@ func (c Config) options() (*server.Options, error) {
 		JetStreamLimits: server.JSLimitOpts{DefaultMaxConsumers: MaxConsumers},
 		NoSublistCache:  true, // most subjects are those of paths, and come once
 
+		LameDuckGracePeriod: time.Hour, LameDuckDuration: 2 * time.Hour, // only Stop may shut the server down
+
 		MaxClosedClients: 1, // Grove never reads the descriptions of closed connections, of which the default keeps 10,000
 	}
 	if port == 0 {

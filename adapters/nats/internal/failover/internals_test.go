@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/url"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -25,7 +24,6 @@ func TestLameDuckObservesItsGroupsAndServesItsClients(t *testing.T) {
 	s, err := embedded.Start(config, quiet, func(o *server.Options) error {
 		o.Cluster = server.ClusterOpts{Name: "c", Host: "127.0.0.1", Port: server.RANDOM_PORT}
 		o.Routes = []*url.URL{{Scheme: "nats-route", Host: silent.Addr().String()}}
-		o.LameDuckGracePeriod, o.LameDuckDuration = time.Hour, 2*time.Hour
 		return nil
 	})
 	must(t, err)
