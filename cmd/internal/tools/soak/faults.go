@@ -132,13 +132,14 @@ func (t *trial) torment(ctx context.Context, until time.Time) error {
 	}
 	for sleep.For(ctx, t.cfg.Every/2) {
 		kind, more := plan.next(time.Now())
-		if !more || t.whole != nil && t.whole.report.Failed() {
-			break
-		}
-		if t.whole != nil && kind.lasts.most >= streamPatience {
+		failed := func() bool { return t.whole != nil && t.whole.report.Failed() }
+		if more && !failed() && t.whole != nil && kind.lasts.most >= streamPatience {
 			if err := t.awaitReplicas(ctx); err != nil {
 				return fmt.Errorf("before %s: %w", kind.label(), err)
 			}
+		}
+		if !more || failed() || ctx.Err() != nil {
+			break
 		}
 		n, lasts := t.aim(kind)
 		fmt.Fprintf(t.cfg.Out, "%s  %s: %s for %v\n", time.Now().Format("15:04:05"), n.ID, kind.label(), lasts.Round(time.Millisecond))

@@ -17,13 +17,16 @@ const (
 // awaitReplicas waits until every node has its replicas of all streams, or until ctx ends. Before that, a long fault
 // would be a second failure, after which Grove replaces the streams and their consumers get old changes again.
 func (t *trial) awaitReplicas(ctx context.Context) error {
-	end := time.Now().Add(replicasTimeout)
+	began := time.Now()
 	for _, check := range append(t.whole.teams.ReplicaChecks(), t.checkSharedReplicas) {
 		for err := check(ctx); err != nil && sleep.For(ctx, 500*time.Millisecond); err = check(ctx) {
-			if time.Now().After(end) {
+			if time.Since(began) > replicasTimeout {
 				return fmt.Errorf("a NATS stream lacks replicas after %v: %w", replicasTimeout, err)
 			}
 		}
+	}
+	if waited := time.Since(began); waited > streamPatience {
+		fmt.Fprintf(t.cfg.Out, "%s  waited %v for the replicas of NATS\n", time.Now().Format(time.TimeOnly), waited.Round(time.Second))
 	}
 	return nil
 }
