@@ -209,6 +209,7 @@ class Story:
             await self.expect(f"{program.name} is removed", remove, [program])
         await self.expect("a removed consumer is a gap", lambda p: p.events()[:1] == [["gap"]])
         await self.catch_up("removal")
+        run(*self.tree.command, "backup", "save", str(self.folder / "earlier.grove"))
         self.stop()
         self.start(paths=["/"])
         await self.expect("other paths are a gap", lambda p: p.events("gap"))
@@ -249,20 +250,24 @@ class Story:
         await self.catch_up("hang" if alone else "pause")
 
     async def restore(self) -> None:
-        backup = str(self.folder / "backup.grove")
-        run(*self.tree.command, "backup", "save", backup)
+        run(*self.tree.command, "backup", "save", str(self.folder / "latest.grove"))
         await self.catch_up("backup")
+        await self.restore_from("latest")
+        await self.restore_from("earlier")  # its consumers have other paths
+
+    async def restore_from(self, name: str) -> None:
+        backup = str(self.folder / f"{name}.grove")
         for node in self.nodes:
             node.kill()
         for member in (node.log.parent for node in self.nodes):
             members = ",".join(json.loads(re.findall(r"members: (.*)", (member / "koanf.yaml").read_text())[0]))
-            shutil.move(member / "data", member / "old")
+            shutil.move(member / "data", member / f"before-{name}")
             flags = f"--data={member}/data", f"--node={member.name}", f"--members={members}"
             run(self.grove, "backup", "restore", backup, *flags)
         for node in self.nodes:
             node.start()
-        await self.expect("a restore is a gap", lambda p: p.events("gap"))
-        await self.catch_up("restore")
+        await self.expect(f"a restore of the {name} backup is a gap", lambda p: p.events("gap"))
+        await self.catch_up(f"restore-{name}")
 
     async def revoke(self) -> None:
         self.admin("user remove shop.worker")

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
 )
 
@@ -70,4 +71,50 @@ func TestIdleSubscriptionPullsOnceForEachCheck(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A restore declares a consumer again with the paths that it had at the time of the backup.
+func TestSubscriptionTellsARestoredConsumerFromATakeover(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, map[string]any{})
+		conn, events, ended := o.connect("ann"), make(chan string, 100), make(chan error, 1)
+		options := natsmirror.Options{OnGap: func() error { events <- "gap"; return nil }}
+		go func() {
+			ended <- natsmirror.Subscribe(t.Context(), conn, "printer", []string{"/open"}, options, func(change natsmirror.StreamChange) error {
+				events <- string(change.Data)
+				return nil
+			})
+		}()
+		time.Sleep(22 * time.Second) // between two checks
+		js, _ := jetstream.New(conn) // it fails only for an option
+		earlier := jetstream.ConsumerConfig{Durable: "printer", FilterSubjects: []string{"grove.*.old", "grove.gap"}}
+
+		err := js.DeleteConsumer(t.Context(), "GROVE", "printer")
+		if err == nil {
+			_, err = js.CreateConsumer(t.Context(), "GROVE", earlier)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.write("/open", "new")
+		time.Sleep(20 * time.Second)
+		if len(ended) > 0 {
+			t.Fatal("the restore has ended the subscription:", <-ended)
+		}
+		var got []string
+		for len(events) > 0 {
+			got = append(got, <-events)
+		}
+		if want := "[gap gap new]"; fmt.Sprint(got) != want {
+			t.Errorf("got %v, want %s", got, want)
+		}
+
+		if _, err := js.UpdateConsumer(t.Context(), "GROVE", earlier); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(20 * time.Second)
+		if len(ended) == 0 || !errors.Is(<-ended, sdk.CodeBadArguments) {
+			t.Error("the subscription has not given way to a process with other paths")
+		}
+	})
 }

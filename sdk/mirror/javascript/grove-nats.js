@@ -419,7 +419,7 @@ export const subscribe = (connection, name, paths, options) => new Subscription(
 
 /** The arguments of subscribe. Each loop gets its own generator. */
 class Subscription {
-  declared = false; // the consumer has had the paths of this subscription
+  declared = ""; // the creation time of the last consumer that has had the paths of this subscription
 
   /**
    * @param {Connection} connection
@@ -495,7 +495,7 @@ class Subscription {
    * @typedef {{ ack_policy: string, deliver_subject?: string, filter_subjects?: string[], metadata?: Record<string, string> }} Config
    * @param {string} verb
    * @param {object} [request]
-   * @returns {Promise<{ config?: Config, num_ack_pending?: number }>}
+   * @returns {Promise<{ config?: Config, created?: string, num_ack_pending?: number }>}
    */
   ask(verb, request) {
     return ask(this.link, `$JS.API.CONSUMER.${verb}.${this.options.stream}.${this.options.name}`, request, noConsumer);
@@ -503,21 +503,25 @@ class Subscription {
 
   /** Creates or updates the consumer. It returns the ID of a gap that onGap has not seen, and the unacknowledged count. */
   async declare(reported = "") {
-    const { config: old, num_ack_pending: pending = 0 } = await this.ask("INFO");
+    let declared = await this.ask("INFO");
+    const { config: old, num_ack_pending: pending = 0 } = declared;
     if (old && (old.ack_policy !== "explicit" || old.deliver_subject)) {
       throw new Refused(`${this.options.name} is not a pull consumer with the ack policy explicit: remove it, or use another name`);
     }
     const marked = old?.metadata?.[gapKey] ?? "";
     let gap = marked === reported ? "" : marked;
     if (!isDeepStrictEqual(old?.filter_subjects, this.config.filter_subjects)) {
-      if (old && this.declared) throw new Refused(`another process has changed the paths of ${this.options.name}: run one version, or use two names`);
+      // A restore creates another consumer, with earlier paths.
+      if (declared.created === this.declared) {
+        throw new Refused(`another process has changed the paths of ${this.options.name}: run one version, or use two names`);
+      }
       gap = randomUUID(); // a new or lost consumer, or other paths
     }
     if (gap !== marked || !isDeepStrictEqual({ ...old, ...this.config }, old)) {
       const config = { ...old, ...this.config, filter_subject: "", metadata: { ...old?.metadata, [gapKey]: gap } };
-      await this.ask("CREATE", { stream_name: this.options.stream, config, action: old ? "update" : "create" });
+      declared = await this.ask("CREATE", { stream_name: this.options.stream, config, action: old ? "update" : "create" });
     }
-    this.declared = true;
+    this.declared = declared.created ?? "";
     return { gap, pending };
   }
 

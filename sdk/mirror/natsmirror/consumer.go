@@ -30,6 +30,7 @@ var escaped = regexp.MustCompile(`[^\w/=:@+~!,-]`) // in a subject
 type consumerInfo struct {
 	Config  *jetstream.ConsumerConfig // nil if the consumer is missing
 	Pending int                       `json:"num_ack_pending"`
+	Created time.Time
 	Error   *jetstream.APIError
 }
 
@@ -89,22 +90,25 @@ func (s *subscription) declare(ctx context.Context) (gap string, pending int, er
 	}
 	gap = c.Metadata[gapKey]
 	if !slices.Equal(c.FilterSubjects, filters) { // a new or lost consumer, or other paths
-		if info.Config != nil && s.declared {
+		if info.Config != nil && info.Created.Equal(s.declared) { // a restore creates another consumer, with earlier paths
 			return "", 0, fmt.Errorf("another process has changed the paths of %s: run one version, or use two names: %w", s.name, sdk.CodeBadArguments)
 		}
 		gap = rand.Text()
 	} else if gap == s.reported {
 		gap = ""
 	}
+	declared := info
 	if gap != c.Metadata[gapKey] || c.AckWait != ackWait || c.MaxDeliver != -1 || c.MaxAckPending != limit {
 		if c.Metadata == nil {
 			c.Metadata = map[string]string{}
 		}
 		c.Durable, c.FilterSubject, c.FilterSubjects, c.Metadata[gapKey] = s.name, "", filters, gap
 		c.AckWait, c.MaxDeliver, c.MaxAckPending = ackWait, -1, limit
-		_, err = s.ask(ctx, "CREATE", map[string]any{"stream_name": s.Stream, "config": c, "action": action})
+		declared, err = s.ask(ctx, "CREATE", map[string]any{"stream_name": s.Stream, "config": c, "action": action})
 	}
-	s.declared = s.declared || err == nil
+	if err == nil {
+		s.declared = declared.Created
+	}
 	return gap, info.Pending, err
 }
 

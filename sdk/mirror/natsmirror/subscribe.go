@@ -83,7 +83,7 @@ type subscription struct {
 
 	due      time.Time         // the next check of the consumer
 	idle     bool              // the last pull has waited, and got no message
-	declared bool              // the consumer has had the paths of this subscription
+	declared time.Time         // the creation of the last consumer that has had the paths of this subscription
 	reported string            // the ID of the last gap in the consumer's metadata that OnGap has seen
 	handled  map[identity]bool // the last messages, which come again if an acknowledgement is lost
 }

@@ -425,7 +425,7 @@ class _Subscription:
     batch: int
     stream: str
     config: dict[str, Any]
-    declared: bool = False  # the consumer has had the paths of this subscription
+    declared: str | None = None  # the creation time of the last consumer that has had the paths of this subscription
 
     async def __aiter__(self) -> AsyncGenerator[Any, None]:
         handled: set[tuple[int, str]] = set()  # the last messages, which come again if an acknowledgement is lost
@@ -471,21 +471,22 @@ class _Subscription:
 
     async def declare(self, reported: str) -> tuple[str, int]:
         """Create or update the consumer. Return the ID of a gap that on_gap has not seen, and the unacknowledged count."""
-        info = await self.ask("INFO", {})
+        info = declared = await self.ask("INFO", {})
         old = info.get("config", {})
         if old and (old["ack_policy"] != "explicit" or old.get("deliver_subject")):
             raise Refused(f"{self.name} is not a pull consumer with the ack policy explicit: remove it, or use another name")
         gap = marked = old.get("metadata", {}).get(GAP_KEY, "")
         if old.get("filter_subjects") != self.config["filter_subjects"]:  # a new or lost consumer, or other paths
-            if old and self.declared:
+            if old and info["created"] == self.declared:  # a restore creates another consumer, with earlier paths
                 raise Refused(f"another process has changed the paths of {self.name}: run one version, or use two names")
             gap = uuid.uuid4().hex
         elif gap == reported:
             gap = ""
         if gap != marked or old | self.config != old:
             config = old | self.config | {"filter_subject": "", "metadata": old.get("metadata", {}) | {GAP_KEY: gap}}
-            await self.ask("CREATE", {"stream_name": self.stream, "config": config, "action": "update" if old else "create"})
-        self.declared = True
+            action = "update" if old else "create"
+            declared = await self.ask("CREATE", {"stream_name": self.stream, "config": config, "action": action})
+        self.declared = declared.get("created")
         return gap, info.get("num_ack_pending", 0)
 
     async def fetch(self, pending: int, long: bool) -> list[Any]:
