@@ -51,7 +51,7 @@ func (c *Cluster) watchQuorums(ctx context.Context, shared jetstream.JetStream, 
 			for g, consumer := range c.stuckGroups(account, servers) {
 				waited[g] = before[g] + checkInterval
 				due := g.votes && waited[g] > abandonTimeout || waited[g] > 2*abandonTimeout         // a voter knows more, and goes first
-				if due && len(servers) < len(status.Members) && c.server.NATS.JetStreamIsCurrent() { // or the group may be replaced already
+				if due && len(servers) < len(status.Members) && c.server.NATS.JetStreamIsCurrent() && c.has(g) {
 					delete(waited, g)
 					err := c.replace(ctx, js, g, consumer, publisher.Debts{Dir: storeDir, Account: account})
 					c.log.Warn("a NATS stream or consumer is replaced, because absent members have its replicas: readers may get a gap or duplicates",
@@ -90,6 +90,12 @@ func (c *Cluster) stuckGroups(account string, servers []string) map[stuckGroup]*
 	return stuck
 }
 
+// has reports whether this server still has a group. A deletion goes by name, so it would hit the group's replacement.
+func (c *Cluster) has(g stuckGroup) bool {
+	_, exists := c.server.RaftGroups(g.account)[g.name]
+	return exists
+}
+
 // replace deletes a stream, which the members then create like any lost stream. For a consumer it has NATS replace an absent
 // replica. If the stream has no spare server, it creates the consumer again, at the place that this server knows.
 func (c *Cluster) replace(ctx context.Context, js jetstream.JetStream, g stuckGroup, own *server.ConsumerInfo, debts publisher.Debts) error {
@@ -111,12 +117,12 @@ func (c *Cluster) replace(ctx context.Context, js jetstream.JetStream, g stuckGr
 		return err
 	}
 	at, err := placeAt(ctx, stream, own.AckFloor.Stream+1)
-	if err == nil {
+	if err == nil && c.has(g) { // otherwise another member has deleted the consumer meanwhile
 		err = js.Conn().PublishRequest(fmt.Sprintf(server.JSApiConsumerDeleteT, g.stream, own.Name), js.Conn().NewInbox(), nil)
 	}
 	places := []place{{Config: *own.Config, Position: at.Position, Unread: at.Unread}}
 	for again := err == nil; again; again = err != nil && sleep.For(ctx, retryDelay) {
-		if _, exists := c.server.RaftGroups(g.account)[g.name]; exists { // if it answered, the deletion would be the last step
+		if c.has(g) { // if the old consumer answered, its deletion would be the last step
 			err = errors.New("NATS has not deleted the consumer yet")
 		} else {
 			err = addConsumers(ctx, js, stream, places, debts, c.log)
