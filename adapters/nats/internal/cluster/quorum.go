@@ -50,7 +50,7 @@ func (c *Cluster) watchQuorums(ctx context.Context, shared jetstream.JetStream, 
 		for account, js := range accounts {
 			for g, consumer := range c.stuckGroups(account, servers) {
 				waited[g] = before[g] + checkInterval
-				due := g.votes && waited[g] > abandonTimeout || waited[g] > 2*abandonTimeout         // a voter knows more, and goes first
+				due := g.votes && waited[g] > abandonTimeout || waited[g] > 2*abandonTimeout // a voter knows more, and goes first
 				if due && len(servers) < len(status.Members) && c.server.NATS.JetStreamIsCurrent() && c.has(g) {
 					delete(waited, g)
 					err := c.replace(ctx, js, g, consumer, publisher.Debts{Dir: storeDir, Account: account})
