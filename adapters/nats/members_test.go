@@ -194,6 +194,30 @@ func (f *fleet) awaitChildren(node string, want int) {
 	})
 }
 
+// hasRedeclared reports whether Grove has declared the consumers of a replaced stream, and has asked for their gap. Another
+// member's update of the replicas can bring the flag back. Grove then asks for the gap again, and leaves the flag, which has
+// no effect after the consumers are saved.
+func (f *fleet) hasRedeclared(stream jetstream.StreamConfig) bool {
+	if stream.Metadata["grove.redeclaring"] == "" {
+		return true
+	}
+	opened, err := f.tree.Open(f.t.Context(), sdk.Login{Timeout: time.Hour, Identities: []sdk.Identity{sdk.Super}})
+	f.must(err)
+	session := treeclient.Session{Caller: sdk.NewCaller(opened)}
+	defer session.Close(f.t.Context())
+	for paths := []string{"/grove/frontends/nats"}; len(paths) > 0; paths = paths[1:] {
+		node, _ := session.Caller.Do(f.t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: paths[0]}) // the node may have gone
+		if strings.HasPrefix(string(node.Data), fmt.Sprintf(`{"first_seq":%d,`, stream.FirstSeq)) {
+			return stream.FirstSeq > 1 && stream.Metadata["grove.gap.ids"] != ""
+		}
+		list, _ := session.Caller.Do(f.t.Context(), sdk.Op{Kind: sdk.OpGetChildren, Path: paths[0]})
+		for _, name := range list.Children {
+			paths = append(paths, sdk.JoinPath(paths[0], name))
+		}
+	}
+	return false
+}
+
 // consumeSnapshot checks that the consumer of a replaced stream returns by itself, and gets a gap and every node.
 // If Grove has to repeat the declaration, it adds a second gap. So the consumer reads until the stream is owed no gap.
 func (f *fleet) consumeSnapshot() {
@@ -212,7 +236,7 @@ func (f *fleet) consumeSnapshot() {
 					return err
 				}
 				info := stream.CachedInfo()
-				if info.Config.Metadata["grove.redeclaring"] == "" && !publisher.OwesSnapshot(info) && info.State.LastSeq == sequence {
+				if f.hasRedeclared(info.Config) && !publisher.OwesSnapshot(info) && info.State.LastSeq == sequence {
 					f.others = int(info.State.Msgs) - f.written
 					return nil
 				}
