@@ -14,6 +14,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -168,11 +169,15 @@ func (d *sample) correct(t *testing.T, release, name string) {
 }
 
 // undoAdditions takes back the two changes of nodes that the upgrade notes describe. The confirmation adds the key
-// level7_reads to rules, and level 5 adds the permissions of a rule's author to its record. All else must stay the same.
+// level7_reads to rules, and level 5 adds the permissions of a rule's author to its record. It also takes back the times that
+// a leader notes in the nodes of leases after its first 10 s. All else must stay the same.
 func (d *sample) undoAdditions(got answers, confirmed bool) answers {
 	for question, answer := range got {
 		var added []string
 		switch {
+		case strings.HasPrefix(question, "node "+sdk.LeasesRoot) && notesTime(d.Reads[question], answer):
+			got[question] = d.Reads[question]
+			continue
 		case strings.HasPrefix(question, "node /grove/validators/") && confirmed && d.Level < 8:
 			added = []string{"level7_reads"}
 		case strings.HasPrefix(question, "node /zookeeper/validators/") && d.Level < 5:
@@ -187,6 +192,20 @@ func (d *sample) undoAdditions(got answers, confirmed bool) answers {
 		}
 	}
 	return got
+}
+
+// notesTime reports whether two descriptions of a node differ only by later writes of a number.
+func notesTime(was, now string) bool {
+	var before, after sdk.Stat
+	var oldACL, newACL json.RawMessage
+	var data []byte
+	if json.Unmarshal([]byte(was), &[]any{&before, &oldACL}) != nil || json.Unmarshal([]byte(now), &[]any{&after, &newACL, &data}) != nil {
+		return false
+	}
+	_, err := strconv.ParseUint(string(data), 10, 64)
+	written := after.Version > before.Version
+	after.Version, after.Mzxid, after.Mtime, after.DataLength = before.Version, before.Mzxid, before.Mtime, before.DataLength
+	return err == nil && written && after == before && bytes.Equal(oldACL, newACL)
 }
 
 // withoutKeys describes a node without some keys of its data, and without the fields that a write changes. The description is
