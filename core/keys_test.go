@@ -890,7 +890,7 @@ func TestAModuleAsksForParentsOnlyAfterTheUpgrade(t *testing.T) {
 		c := openKeys(t, n)
 		c.install("r", "asks", "/etcd/s/*")
 		stored := string(c.must(get("/grove/validators/r")).Result.Data)
-		n.store.Update(func(m *fsm.Machine) { m.Level = feature.Floor })
+		n.store.Update(func(m *fsm.Machine) { m.Level = 7 })
 		refusal := c.pipeline(set("/grove/validators/r", `{"edition": 2, `+stored[1:]))[0].Result.Refusal
 		if refusal == nil || !strings.Contains(refusal.Reason, "grove member upgrade") {
 			t.Errorf("refusal %v, want one that asks to confirm the upgrade", refusal)

@@ -386,7 +386,7 @@ func TestEachFolderHasALargeValueOnce(t *testing.T) {
 		changes, revisions int64 // the values in each folder
 	}{
 		{FeatureLevel, false, true, 40, 30}, {FeatureLevel, true, true, 70, 30},
-		{feature.Floor, false, true, 70, 70}, {FeatureLevel, false, false, 70, 30},
+		{7, false, true, 70, 70}, {FeatureLevel, false, false, 70, 30},
 	} {
 		simulate(t, func(t *testing.T) {
 			cfg := Config{ID: "n1", Dir: t.TempDir(), MinFree: 1, FeedDiskBytes: 1 << 30, Feed: feed.Limits{Bytes: 1 << 10, Details: c.details}}

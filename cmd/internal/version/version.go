@@ -10,7 +10,7 @@ import (
 
 // Number is the release that this source is, or will become. After a change, run `go generate ./cmd/internal/version`,
 // which copies the number to the chart and to the packages for Python and JavaScript.
-const Number = "0.10.0"
+const Number = "0.11.0"
 
 //go:generate go test -run TestManifests . -rewrite
 

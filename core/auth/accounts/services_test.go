@@ -179,7 +179,7 @@ func TestGuardedChangeKeepsTheChangeOfAColleague(t *testing.T) {
 		change.Guard = s.review(super, change.Do, change.Name).Guard
 		s.must(super, change)
 		s.fails(super, change, "has changed meanwhile")
-		s.at.Level = feature.Floor // a member of the last release ignores the guard
+		s.at.Level = 7 // replay ignores the guard
 		s.must(super, change)
 	}
 }

@@ -15,12 +15,12 @@ const (
 	First = 1
 	// Floor is the lowest level at which a member serves: that of the last release. A cluster with a lower level raises it
 	// first.
-	Floor = 7
+	Floor = 8
 	// FloorRelease is the number of the last release, for messages.
-	FloorRelease = "0.9.0"
+	FloorRelease = "0.10.0"
 	// Newest is the newest level that this release supports. A release that adds a kind of record, or changes the format of
 	// snapshots, needs a new one.
-	Newest = 8
+	Newest = 9
 )
 
 // Feature is a behaviour that all members of a cluster must share. Its value is the level that introduced it.
@@ -137,6 +137,11 @@ const (
 	SingleValues Feature = 8 // the earlier revisions and the change log on disk each have a large value of a key once
 
 	RuleReads Feature = 8 // a rule reads other nodes in its format and its parameters after the write, and loops over optional values
+)
+
+// The features of level 9.
+const (
+	Subscriptions Feature = 9 // the replicated state has durable subscriptions, and the log has records that change them
 )
 
 // Has reports whether a cluster at this level uses a feature.
