@@ -14,7 +14,7 @@ const (
 	HeaderIndex     = "Grove-Idx"       // the index of the change in its transaction, from 0
 	HeaderSize      = "Grove-Txn-Size"  // the number of changes in the transaction
 	HeaderKind      = "Grove-Kind"      // created, changed, deleted, acl, gap, snapshot, skipped or progress
-	HeaderPath      = "Grove-Path"      // the path, with %XX for % and for each byte outside 0x21..0x7e
+	HeaderPath      = "Grove-Path"      // the path, with %XX for %, + and each byte outside 0x21..0x7e
 	HeaderTruncated = "Grove-Truncated" // "true" if the body holds only the start of the data
 	HeaderSnapshot  = "Grove-Snapshot"  // "follows" on a gap, "true" on a node of a snapshot, "end" after the last node
 	HeaderSignature = "Grove-Seal"      // see [Signer]
@@ -49,7 +49,9 @@ const (
 	snapshotEnd     = "end"
 )
 
-func plainInHeader(c byte) bool { return c > ' ' && c < 0x7f && c != '%' }
+// plainInHeader reports whether a byte needs no escaping. Some decoders, such as Java's URLDecoder, read a plus sign as a
+// space. Stored messages may have that sign, so Grove's own readers take it literally.
+func plainInHeader(c byte) bool { return c > ' ' && c < 0x7f && c != '%' && c != '+' }
 
 // PathOf returns the path of the node that a message is about. It returns false if the message has no complete path.
 func PathOf(header nats.Header) (path string, ok bool) {
