@@ -72,7 +72,7 @@ func TestSharedStreamRestsUntilItIsUsed(t *testing.T) {
 			restart()
 		}
 		stranger := o.connect("")
-		if _, err := stranger.Request("grove-service.snapshot", []byte(`{"path":"/config"}`), patience); err != nil {
+		if _, err := stranger.Request("$JS.API.STREAM.INFO.GROVE", nil, patience); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "the stream is filled", func() bool {

@@ -253,7 +253,7 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 			return err
 		}
 	}
-	stopSnapshots, err := f.startSnapshots(ctx, host, b)
+	stopSnapshots, err := f.startSnapshots(ctx, b)
 	if err != nil {
 		return err
 	}

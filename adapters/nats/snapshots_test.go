@@ -135,9 +135,9 @@ func TestSnapshotOnRequestContinuesInTheStream(t *testing.T) {
 	})
 }
 
-// The SDK's copy is right with every body. A body that has more than the data costs it a new snapshot.
+// The SDK's copy is right with every body. Only a new ACL costs it another snapshot.
 func TestMirrorKeepsCopyThroughNATS(t *testing.T) {
-	for body, wantFresh := range map[string]bool{"raw": false, "cloudevents-binary": false, "json": true, "cloudevents": true} {
+	for _, body := range []string{"raw", "cloudevents-binary", "json", "cloudevents"} {
 		natstest.Subtest(t, body, func(t *testing.T) {
 			node := openNode(t, feed.Limits{})
 			w := openWriter(t, node)
@@ -151,8 +151,8 @@ func TestMirrorKeepsCopyThroughNATS(t *testing.T) {
 				next  sdk.Op
 			}{
 				{`map["/app":"a" "/app/old":"\xff"]`, true, sdk.Op{Kind: sdk.OpCreate, Path: "/app/é 1", Data: []byte("b")}},
-				{`map["/app":"a" "/app/old":"\xff" "/app/é 1":"b"]`, wantFresh, sdk.Op{Kind: sdk.OpDelete, Path: "/app/old"}},
-				{`map["/app":"a" "/app/é 1":"b"]`, wantFresh, sdk.Op{Kind: sdk.OpSetACL, Path: "/app/é 1", ACL: closed}},
+				{`map["/app":"a" "/app/old":"\xff" "/app/é 1":"b"]`, false, sdk.Op{Kind: sdk.OpDelete, Path: "/app/old"}},
+				{`map["/app":"a" "/app/é 1":"b"]`, false, sdk.Op{Kind: sdk.OpSetACL, Path: "/app/é 1", ACL: closed}},
 				{`map["/app":"a" "/app/é 1":""]`, true, sdk.Op{}},
 			}
 			ctx, stop := context.WithTimeout(t.Context(), patience)
@@ -161,8 +161,8 @@ func TestMirrorKeepsCopyThroughNATS(t *testing.T) {
 				if fmt.Sprintf("%q", u.Nodes) != steps[0].nodes {
 					return nil // a request that took too long has started the copy again
 				}
-				if steps[0].fresh && !u.Fresh {
-					t.Errorf("%s came without a snapshot", steps[0].nodes)
+				if steps[0].fresh != u.Fresh {
+					t.Errorf("%s: fresh is %v", steps[0].nodes, u.Fresh)
 				}
 				if len(steps) == 1 {
 					return io.EOF

@@ -123,10 +123,15 @@ func (f Format) SnapshotEnd(zxid int64, skipped int) *Message {
 // SkippedChange returns the marker that replaces a change whose message, of the given size, is too large. The marker has no
 // path, because the path may be what is too long.
 func (f Format) SkippedChange(txn *sdk.Transaction, index, size int) *Message {
-	msg := f.newMessage(f.SkippedSubject(), positionIn(txn, index), kindSkipped)
+	return f.Skipped(positionIn(txn, index), size)
+}
+
+// Skipped works like SkippedChange, for the change at a position.
+func (f Format) Skipped(at Position, size int) *Message {
+	msg := f.newMessage(f.SkippedSubject(), at, kindSkipped)
 	msg.change = true
 	msg.setNumber(headerBytes, int64(size))
-	return f.finishMarker(msg, txn.Zxid, kindSkipped)
+	return f.finishMarker(msg, at.Zxid, kindSkipped)
 }
 
 // Progress returns the marker that says that no further change up to zxid has passed the filter.

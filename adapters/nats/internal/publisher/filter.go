@@ -14,7 +14,7 @@ type Filter struct {
 	globs []sdk.Glob       // empty for all paths
 	kinds []sdk.ChangeKind // empty for all kinds
 
-	noZooKeeper bool // leaves out the nodes below /zookeeper; Following cannot ask for that, so a feed needs trim
+	noZooKeeper bool // leaves out the nodes below /zookeeper; Following cannot ask for that, so a feed needs Trim
 }
 
 // ParseFilter returns the filter for patterns of paths and names of kinds. An empty list selects all.
@@ -60,8 +60,8 @@ func (f *Filter) excludes(path string) bool {
 	return sdk.Below(path, sdk.GroveRoot) || f.noZooKeeper && sdk.Below(path, sdk.ZooKeeperRoot)
 }
 
-// trim removes the changes that a feed has although the filter leaves them out. It does not alter the feed's own list.
-func (f *Filter) trim(txn *sdk.Transaction) {
+// Trim removes the changes that a feed has although the filter leaves them out. It does not alter the feed's own list.
+func (f *Filter) Trim(txn *sdk.Transaction) {
 	excluded := func(c sdk.Change) bool { return f.excludes(c.Path) }
 	if f.noZooKeeper && slices.ContainsFunc(txn.Changes, excluded) {
 		txn.Changes = slices.DeleteFunc(slices.Clone(txn.Changes), excluded)

@@ -102,7 +102,7 @@ func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 		n, err := f.nextOrRecount(ctx, feed, txns)
 		f.counters.waiting.Store(n == 0)
 		for i := range n {
-			f.Filter.trim(&txns[i])
+			f.Filter.Trim(&txns[i])
 			if err := f.resume(ctx, &txns[i], spaces.Shortened(feed, f.position.Zxid)); err != nil {
 				return err
 			}

@@ -90,7 +90,7 @@ func (o *Observer) search(ctx context.Context, from, last int64) (Unpublished, e
 	for txns := make([]sdk.Transaction, transactionBatch); o.examined < last; {
 		n, err := feed.Next(ctx, txns)
 		for i := range n {
-			o.Filter.trim(&txns[i])
+			o.Filter.Trim(&txns[i])
 			if len(txns[i].Changes) > 0 {
 				return Unpublished{txns[i].Zxid, txns[i].Time}, nil
 			}

@@ -135,7 +135,7 @@ func (f *follower) catchUp(ctx context.Context, until int64) error {
 	want.Details = f.Format.Details
 	var failure error
 	err = treeclient.ReadLog(ctx, f.Host, want, min(status.Last, until), func(txn *sdk.Transaction) bool {
-		f.Filter.trim(txn)
+		f.Filter.Trim(txn)
 		if failure = f.resume(ctx, txn, false); failure == nil {
 			failure = f.sink.checkpoint(ctx, f.position)
 		}

@@ -81,7 +81,7 @@ func (f *follower) handleRemoval(ctx context.Context, r removal) error {
 // lastRemoved returns the zxid of the nth change after the follower's position, or of the last one up to the zxid until.
 func (f *follower) lastRemoved(ctx context.Context, n uint64, until int64) (last int64, err error) {
 	err = treeclient.ReadLog(ctx, f.Host, f.Filter.Following(f.position.ResumeAfter()), until, func(txn *sdk.Transaction) bool {
-		f.Filter.trim(txn)
+		f.Filter.Trim(txn)
 		changes := len(txn.Changes)
 		if txn.Zxid == f.position.Zxid {
 			changes -= f.position.Index + 1

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -207,6 +208,12 @@ func respond(m *nats.Msg, reply any, failed *failure) error {
 	}
 	_ = m.RespondMsg(ErrorReply(failed.Code, failed.Text)) // the client may have gone
 	return failed
+}
+
+// MayAnswer reports whether a request has a reply subject that is neither one of NATS' own nor below the prefix of the
+// changes. On an external server the reply has the publisher's permissions.
+func MayAnswer(request *nats.Msg, prefix string) bool {
+	return request.Reply != "" && !strings.HasPrefix(request.Reply, "$") && !strings.HasPrefix(request.Reply, prefix+".")
 }
 
 // ErrorReply returns the reply for an error. It has the code and the text both in the error headers of NATS and in the body.

@@ -14,7 +14,9 @@ import (
 )
 
 const (
-	openTimeout     = 2 * time.Second // to find the end of the stream, and for the member to reach it
+	streamTimeout   = time.Second     // to find the end of the stream
+	streamPause     = 5 * time.Second // after a failure to find it, so that the clients that need no stream do not wait
+	catchUpTimeout  = time.Second     // for the member to reach that end
 	catchUpInterval = 10 * time.Millisecond
 )
 
@@ -39,19 +41,19 @@ func parseRequest(body []byte) (string, error) {
 
 // open takes a snapshot of the subtree at path that is at least as new as the end of the stream. The snapshot lives until
 // it is closed or ctx ends.
-func (c *Config) open(ctx context.Context, path string) (*reader, error) {
-	head := page{Subjects: message.SubtreeFilters(c.Prefix, path)}
-	if c.StreamEnd != nil {
-		last, err := c.catchUp(ctx)
-		if err != nil {
+func (s *server) open(ctx context.Context, path string) (*reader, error) {
+	head := page{Subjects: message.SubtreeFilters(s.Prefix, path)}
+	if s.StreamEnd != nil {
+		last, zxid := s.findStreamEnd(ctx)
+		if err := s.catchUp(ctx, zxid); err != nil {
 			return nil, err
 		}
-		head.Stream, head.Sequence = c.Stream, last+1
+		head.Stream, head.Sequence = s.Stream, last+1
 	}
-	if sdk.Below(c.Root, path) {
-		path = c.Root
+	if sdk.Below(s.Root, path) {
+		path = s.Root
 	}
-	source, err := c.Host.Snapshot(ctx, path)
+	source, err := s.Host.Snapshot(ctx, path)
 	if err != nil {
 		return nil, err
 	}
@@ -59,26 +61,40 @@ func (c *Config) open(ctx context.Context, path string) (*reader, error) {
 	if login, ok := source.(OfLogin); ok {
 		head.Follow = &follow{After: head.Zxid, Path: path, Rights: login.Rights()}
 	}
-	return &reader{source: source, head: head, includes: c.Includes, visibility: c.Visibility}, nil
+	return &reader{source: source, head: head, includes: s.Includes, visibility: s.Visibility}, nil
 }
 
-// catchUp returns the sequence number of the stream's last message, when this member has applied its transaction.
-func (c *Config) catchUp(ctx context.Context) (last uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
-	defer cancel()
-	last, zxid, err := c.StreamEnd(ctx)
-	if err != nil {
-		return 0, fmt.Errorf("the stream %s is not available: %w", c.Stream, err)
+// findStreamEnd returns the sequence number of the stream's last message, and the zxid there. Both are 0 while the stream
+// does not answer. A reader then begins at its start, which comes before every later change too.
+func (s *server) findStreamEnd(ctx context.Context) (last uint64, zxid int64) {
+	if time.Since(s.streamFailed) < streamPause {
+		return 0, 0
 	}
+	ctx, cancel := context.WithTimeout(ctx, streamTimeout)
+	defer cancel()
+	last, zxid, err := s.StreamEnd(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		s.streamFailed = time.Now()
+	}
+	if err != nil {
+		return 0, 0
+	}
+	return last, zxid
+}
+
+// catchUp returns when this member has applied the zxid with which the stream ends.
+func (s *server) catchUp(ctx context.Context, zxid int64) error {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
 	for {
-		status, err := c.Host.Status(ctx)
+		status, err := s.Host.Status(ctx)
 		if err == nil && status.Zxid >= zxid {
-			return last, nil
+			return nil
 		}
 		select {
 		case <-time.After(catchUpInterval):
 		case <-ctx.Done():
-			return 0, fmt.Errorf("this member has not reached zxid %d, with which the stream ends: ask again", zxid)
+			return fmt.Errorf("this member has not reached zxid %d, with which the stream ends: ask again", zxid)
 		}
 	}
 }

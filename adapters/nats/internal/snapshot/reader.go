@@ -26,7 +26,7 @@ type page struct {
 	Zxid     int64             `json:"zxid"`
 	Stream   string            `json:"stream,omitempty"`   // empty without JetStream
 	Sequence uint64            `json:"sequence,omitempty"` // where to start in the stream
-	Follow   *follow           `json:"follow,omitempty"`   // only for an account
+	Follow   *follow           `json:"follow,omitempty"`   // continues without JetStream
 	Subjects []string          `json:"subjects"`           // the filters for the subtree
 	Nodes    []json.RawMessage `json:"nodes"`
 	Next     string            `json:"next,omitempty"` // the subject of the next page; empty on the last page
@@ -39,7 +39,7 @@ type follow struct {
 	Rights string `json:"rights"`
 }
 
-// OfLogin is a snapshot that shows what one login may read. Its client continues with requests to follow.
+// OfLogin is a snapshot that shows what one login, or the publisher, may read. Its client continues with requests to follow.
 type OfLogin interface {
 	// Rights returns a digest of the rights with which the snapshot is read.
 	Rights() string

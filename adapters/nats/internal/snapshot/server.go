@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -56,6 +55,8 @@ type server struct {
 	conn    *nats.Conn
 	pages   string             // the start of the subjects of this server's next pages
 	readers map[string]*reader // by the subject of the next page
+
+	streamFailed time.Time // when StreamEnd has last timed out
 }
 
 // Start answers requests on a connection, also after it has reconnected, until stop is called.
@@ -65,7 +66,7 @@ func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err err
 	waiting, requests := queue.New(maxWaiting, 1), make(chan *nats.Msg)
 	receive := func(request *nats.Msg) {
 		switch {
-		case !s.mayAnswer(request):
+		case !service.MayAnswer(request, s.Prefix):
 		case len(request.Data) > maxRequest:
 			s.refuse(request, sdk.CodeBadArguments, fmt.Errorf("the request has more than %d bytes", maxRequest))
 		default:
@@ -215,12 +216,6 @@ func (s *server) sendPage(ctx context.Context, request *nats.Msg, r *reader) {
 	case <-time.After(time.Since(started)):
 	case <-reading.Done():
 	}
-}
-
-// mayAnswer reports whether a request has a reply subject that is neither in the stream nor one of NATS' own. On an external
-// server the reply has the publisher's permissions.
-func (s *server) mayAnswer(request *nats.Msg) bool {
-	return request.Reply != "" && !strings.HasPrefix(request.Reply, "$") && !strings.HasPrefix(request.Reply, s.Prefix+".")
 }
 
 func (s *server) refuse(request *nats.Msg, code sdk.Code, err error) {

@@ -15,9 +15,13 @@
 // the package only decides whether a login reaches them (view.go, admin.go). A login with a stream of its own reaches
 // that instead (streamlink.go).
 //
+// [Shared] answers the same request follow for all clients without an account, with what the publisher shows (shared.go,
+// published.go). Any member may get such a request, so a member refuses it during an outage, or if it is behind the copy.
+//
 // # Goroutines
 //
 // Each view has one for its relay, one that waits for the end of its login, one for each waiting request to follow, and
 // those of its two connections, of watchAdmin and of packages service and snapshot. One more looks for unused views while
 // there are any, and one follows the streams of accounts for a goroutine of each view. [Views.Close] ends them all.
+// The view of Shared has one, which waits for other rights.
 package views

@@ -14,12 +14,10 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
-	"github.com/grove-coordination/grove/adapters/nats/internal/queue"
 	"github.com/grove-coordination/grove/adapters/nats/internal/replies"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
 	"github.com/grove-coordination/grove/sdk"
@@ -31,13 +29,14 @@ const (
 	maxWait      = 30 * time.Second
 	searchTime   = time.Second     // after which a request gets what was found, if it has not asked to wait for longer
 	hangTime     = 5 * time.Second // after which a member that has not told its status counts as hanging
+	catchUpTime  = time.Second     // for a member that is behind the one that has answered a copy before
 	maxRequest   = 8 << 10         // bytes
-	maxQueued    = 1 << 20         // bytes of the requests of copies that have found no place
 
 	pageBytes     = 512 << 10 // a page is larger only if it has one message, or one transaction for a copy
 	wholeBytes    = 1 << 20   // of the largest transaction that a copy gets in one page, within its timeout on a slow link
 	maxText       = 1 << 20   // bytes of a body that is sent as text, in which a byte may become six
-	headerReserve = 512 << 10 // bytes of a reply for all but the largest body
+	headerReserve = 512 << 10 // bytes of a reply for all but the largest body, and at most a sixteenth of the reply
+	pageReserve   = 128       // bytes of a reply for all but its messages
 )
 
 // followRequest is the body of a request to follow.
@@ -49,6 +48,8 @@ type followRequest struct {
 	// A copy takes these from its snapshot.
 	Path   string `json:"path"`   // of the subtree
 	Rights string `json:"rights"` // see readable.digest
+
+	maxPayload int // of the NATS server that takes the reply
 }
 
 // page is the reply to a followRequest.
@@ -66,48 +67,18 @@ type pageMessage struct {
 	Base64  []byte            `json:"body_base64,omitempty"`
 }
 
-// startFollow answers the requests to follow, each in a goroutine, until the view ends. Stop waits for them.
-//
-// When all places are taken, the requests of copies get their replies in turn, without waiting for a message. A refusal
-// would starve them, because the other copies take their places again at once.
+// startFollow answers the requests to follow until the view ends. Stop waits for them.
 func (w *view) startFollow(conn *nats.Conn) (stop func(), err error) {
-	places, queued := semaphore.NewWeighted(maxFollowing), queue.New(maxQueued, 1)
+	requests := newFollowRequests(maxFollowing, fmt.Sprintf("with this login of %v", w.owner), &w.following, w.memory, w.answerFollow)
 	sessions := sdk.NewReopeningCaller(w.host, sdk.Login{})
 	w.host.sessions.Store(sessions)
 	stop = func() {
-		queued.Close()
-		_ = places.Acquire(context.Background(), maxFollowing)
+		requests.close()
 		sessions.Close()
 	}
 	_, err = conn.Subscribe(w.Service+".follow", func(m *nats.Msg) {
-		if m.Reply == "" {
-			return
-		}
-		q, at, err := parseFollow(m.Data)
-		answer := func() {
-			memory := w.memory.Begin()
-			defer memory.Free()
-			_ = m.RespondMsg(w.answerFollow(memory, q, at)) // the client may have gone
-		}
-		refuse := func() {
-			text := fmt.Sprintf("%d requests to follow with this login of %v are waiting, which is the limit", maxFollowing, w.owner)
-			_ = m.RespondMsg(service.ErrorReply(sdk.CodeSystemError, text))
-		}
-		switch {
-		case err != nil:
-			_ = m.RespondMsg(service.ErrorReply(sdk.CodeBadArguments, err.Error()))
-		case places.TryAcquire(1):
-			go func() {
-				defer places.Release(1)
-				w.following.Add(1)
-				defer w.following.Add(-1)
-				answer()
-			}()
-		case q.Path != "":
-			q.WaitMS = 0
-			queued.Add(queue.Request{Msg: m, Serve: answer, Refuse: refuse})
-		default:
-			refuse()
+		if m.Reply != "" {
+			requests.receive(m, int(conn.MaxPayload()))
 		}
 	})
 	if err != nil {
@@ -121,6 +92,10 @@ func (w *view) startFollow(conn *nats.Conn) (stop func(), err error) {
 func (w *view) answerFollow(memory budget.Reserver, q followRequest, at *message.Position) *nats.Msg {
 	var p page
 	status, err := w.statusOrEnd()
+	if err == nil && q.Path != "" && status.Zxid < at.Zxid {
+		w.catchUp()
+		status, err = w.statusOrEnd()
+	}
 	if err != nil {
 		return service.ErrorReply(sdk.CodeConnectionLoss, "status: "+err.Error())
 	}
@@ -153,6 +128,13 @@ func (w *view) statusOrEnd() (sdk.Status, error) {
 		w.end(fmt.Errorf("the member has not answered for %v", hangTime))
 	}
 	return status, err
+}
+
+// catchUp waits a moment for the writes that other members have applied. It saves the copy a pause and another request.
+func (w *view) catchUp() {
+	ctx, cancel := context.WithTimeout(w.life, catchUpTime)
+	defer cancel()
+	_ = w.host.Sync(ctx) // the status shows the result
 }
 
 // readForCopy returns a page that was read with the rights of the copy's snapshot, or a gap if the login has others now.
@@ -244,7 +226,7 @@ func (w *view) readPage(ctx context.Context, q followRequest, at message.Positio
 	if q.Path != "" {
 		changes.root, changes.format.Body = q.Path, message.BodyRaw // a copy needs only the data
 	}
-	changes.format.MaxPayload = (w.Format.MaxPayload - headerReserve) / 4 * 3 // base64 takes a third more
+	changes.format.MaxPayload = (q.maxPayload - min(headerReserve, q.maxPayload/16)) / 4 * 3 // base64 takes a third more
 
 	started, wait := time.Now(), time.Duration(q.WaitMS)*time.Millisecond
 	searching, stopSearch := context.WithDeadline(ctx, started.Add(max(wait, searchTime)))
@@ -281,11 +263,14 @@ func (w *view) readPage(ctx context.Context, q followRequest, at message.Positio
 		if msg.Header.Get(message.HeaderPath) != "" && !server.SubjectMatchesFilter(msg.Subject, q.Subject) {
 			continue
 		}
-		element := elementOf(msg)
-		length := jsonsize.Of(element)
+		element, length := elementWithin(msg, q.maxPayload-pageReserve)
+		if length > q.maxPayload-pageReserve { // JSON has made its headers too long
+			element = elementOf(changes.format.Skipped(changes.at, length).NATS())
+			length = jsonsize.Of(element)
+		}
 		size += length
 		switch {
-		case size <= pageBytes || len(p.Messages) == 0:
+		case size <= min(pageBytes, changes.format.MaxPayload) || len(p.Messages) == 0:
 		case len(whole.Messages) > 0:
 			return whole, nil
 		case q.Path == "" || size > min(wholeBytes, changes.format.MaxPayload):
@@ -300,6 +285,19 @@ func (w *view) readPage(ctx context.Context, q followRequest, at message.Positio
 			return page{After: formatPosition(changes.at), Messages: p.Messages}, nil
 		}
 	}
+}
+
+// elementWithin returns a message as an element of a page, and its length. It uses base64 for a body whose text would make
+// the element longer than limit.
+func elementWithin(msg *nats.Msg, limit int) (element pageMessage, length int) {
+	element = elementOf(msg)
+	length = jsonsize.Of(element)
+	if length <= limit || element.Body == nil {
+		return element, length
+	}
+	element.Body = nil
+	element.Base64 = msg.Data
+	return element, jsonsize.Of(element)
 }
 
 // elementOf returns a message as an element of a page.

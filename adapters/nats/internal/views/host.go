@@ -11,16 +11,17 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-var errRightsChanged = errors.New("the rights of the account have changed: ask again")
+var errRightsChanged = errors.New("permissions or spaces have changed: ask again")
 
 // loginHost is a host whose sessions, feeds and snapshots have the identities of one login. It does not embed Host,
 // because the other methods ignore that login.
 type loginHost struct {
 	sdk.UnimplementedHost
-	Host sdk.Host
-	who  []sdk.Identity
+	Host  sdk.Host
+	who   []sdk.Identity // nil for the clients without an account, unless the publisher has a token
+	nodes sdk.Host       // opens the feeds and the snapshots
 
-	sessions atomic.Pointer[sdk.ReopeningCaller] // for readableAt; nil until the view answers requests
+	sessions atomic.Pointer[sdk.ReopeningCaller] // for readableAt; nil until the view answers requests, and in Shared
 
 	mu       sync.Mutex // guards the fields below
 	known    readrights.State
@@ -109,8 +110,7 @@ func (h *loginHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, err
 
 // Follow implements sdk.Host.
 func (h *loginHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-	want.Patient = true // the embedded server disconnects the clients in an outage
-	return h.Host.FollowAs(ctx, h.who, want)
+	return h.nodes.Follow(ctx, want)
 }
 
 // Snapshot implements sdk.Host.
@@ -119,7 +119,7 @@ func (h *loginHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, er
 	if err != nil {
 		return nil, err
 	}
-	s, err := h.Host.SnapshotAs(ctx, h.who, path)
+	s, err := h.nodes.Snapshot(ctx, path)
 	if err != nil {
 		return nil, err
 	}

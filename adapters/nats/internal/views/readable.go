@@ -31,7 +31,10 @@ func (h *loginHost) readableAt(ctx context.Context, path string) (readable, erro
 		return r, err
 	}
 	// A stranger's rights show the spaces. The removal of a space hides its earlier changes, even from its owner.
-	strangers, err := h.Host.AwaitRights(ctx, nil, 0)
+	strangers := own
+	if h.who != nil {
+		strangers, err = h.Host.AwaitRights(ctx, nil, 0)
+	}
 	if err != nil {
 		return r, err
 	}
@@ -40,8 +43,9 @@ func (h *loginHost) readableAt(ctx context.Context, path string) (readable, erro
 	writeReadable(sum, strangers, path)
 
 	// An administrator also reads private nodes. A login that lacks any right is none, and needs no session.
-	admin := false
-	if sessions := h.sessions.Load(); sessions != nil && len(own.Subtrees) == 1 && own.At("/") == sdk.PermAll {
+	sessions := h.sessions.Load()
+	admin := sessions == nil && own.Admin
+	if sessions != nil && len(own.Subtrees) == 1 && own.At("/") == sdk.PermAll {
 		ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 		defer cancel()
 		admin, r.session, _ = isAdmin(ctx, sessions) // a login that gets no session must still get snapshots

@@ -51,6 +51,7 @@ type view struct {
 func newView(ctx context.Context, c Config, who []sdk.Identity) *view {
 	w := &view{Config: c, host: &loginHost{Host: c.Host, who: who}, account: spaces.AccountOf(who), clients: map[uint64]struct{}{}, ready: make(chan struct{})}
 	w.owner, w.streamsChanged = share.Owner{User: access.UserOf(who)}, make(chan struct{}, 1)
+	w.host.nodes = nodesOf(c.Host, who)
 	w.memory.User = w.owner.User
 	w.life, w.end = context.WithCancelCause(ctx)
 	return w
