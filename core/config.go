@@ -188,6 +188,9 @@ type Config struct {
 	FeedDiskBytes int64
 	FeedDiskAge   time.Duration // after which those files drop a change; 0: no limit
 
+	// UnreadBytes is how much of its unread changes a subscription keeps beyond the change log. The default is 64 MiB.
+	UnreadBytes int64
+
 	// KeyHistoryBytes limits the files with the earlier revisions of keys; see sdk.KeyRetention. Beyond it, the oldest count as
 	// compacted. Their index may take as much again. The default is 2 GiB.
 	KeyHistoryBytes int64
@@ -221,6 +224,7 @@ func (c *Config) applyDefaultsAndValidate() error {
 	setDefault(&c.JoinTime, 30*time.Second)
 	setDefault(&c.MinFree, 512<<20)
 	setDefault(&c.KeyHistoryBytes, 2<<30)
+	setDefault(&c.UnreadBytes, 64<<20)
 	setDefault(&c.Feed, feed.Default())
 	c.Clients = everywhere(c.Clients)
 	if c.Logger == nil {

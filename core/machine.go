@@ -127,6 +127,7 @@ func (n machine) stateReplaced(why error) {
 	n.connections.reset(why)
 	n.opener.pending.failAll(why)
 	n.accounts.failAll()
+	n.subscribers.Reset()
 	n.logins.rightsVersion++
 	n.logins.rightsLog.reset(state)
 	n.logins.changed.signal()
@@ -187,6 +188,10 @@ func (n machine) Notify(notice fsm.Notice) error {
 			n.logins.applied(state, notice.Access, hidden, silenced, spared)
 			n.spaceUse.Prune(state)
 		}
+	case fsm.SubscribeApplied:
+		n.subscribers.Applied(notice.Record, notice.Subscribe)
+	case fsm.SubscriptionChanged:
+		n.subscribers.Changed(state, notice.Subscription)
 	case fsm.SweepApplied:
 		n.chores.sweeper.applied(notice.Record.Op.Path)
 	case fsm.LapseApplied:

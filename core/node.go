@@ -26,6 +26,8 @@ import (
 	"github.com/grove-coordination/grove/core/backup/migrate"
 	"github.com/grove-coordination/grove/core/feed/backpressure"
 	"github.com/grove-coordination/grove/core/feed/changelog"
+	"github.com/grove-coordination/grove/core/feed/subscribers"
+	"github.com/grove-coordination/grove/core/feed/unread"
 	"github.com/grove-coordination/grove/core/keys/revisions"
 	"github.com/grove-coordination/grove/core/limits/gate"
 	"github.com/grove-coordination/grove/core/limits/scheduler"
@@ -119,6 +121,8 @@ type Node struct {
 	resume       *resume.Service
 	feeds        *feedReaders
 	changes      *changelog.Log
+	unread       *unread.Keeper
+	subscribers  *subscribers.Service
 	revisions    *revisions.Archive
 	backpressure *backpressure.Service
 	subtrees     *subtrees
@@ -189,10 +193,10 @@ func Open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// openChanges opens the change log on disk, the earlier revisions and the counts of audit mode. The writers of the first
-// two start at once, because the log applies entries while it opens.
+// openChanges opens the change log on disk, the earlier revisions, the unread changes and the counts of audit mode. The
+// writers of the first two start at once, because the log applies entries while it opens.
 func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) error {
-	err := errors.Join(n.changes.Load(accepts), n.revisions.Load(accepts))
+	err := errors.Join(n.changes.Load(accepts), n.revisions.Load(accepts), n.unread.Load(accepts))
 	if err == nil {
 		n.denials.Load(accepts)
 		n.background.Go(func() { n.changes.Run(ctx) })
@@ -206,7 +210,7 @@ func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.run, n.migration.Run, n.reconfig.GiveVotes, n.room.run, n.logins.exchange.Run,
 		n.gate.Run, n.backpressure.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch, n.outages.run, n.proposer.sender.Run,
-		n.follows.Run,
+		n.follows.Run, n.unread.Run,
 		n.denials.Run,
 	} {
 		n.background.Go(func() { run(ctx) })

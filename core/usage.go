@@ -28,6 +28,7 @@ func Uses(n *Node) []usage.Use {
 
 		// of users, in the cluster
 		streamUses(n),
+		subscriptionUses(n),
 		holdingUses(n),
 		accountUses(n),
 

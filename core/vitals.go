@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed/changelog"
+	"github.com/grove-coordination/grove/core/feed/unread"
 	"github.com/grove-coordination/grove/core/keys/revisions"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/question"
@@ -32,7 +33,7 @@ func (n *Node) Vitals() Vitals {
 	log, changes, history := n.log.Status(), n.changes.Health(), n.revisions.Health()
 	return Vitals{
 		DiskKnown: log.FreeBytes > 0 || log.LowSpace, DiskFree: log.FreeBytes, DiskMinFree: n.cfg.MinFree, LastBackup: n.lastBackup.Time(),
-		FeedDiskBytes: changes.Bytes, FeedFailure: changes.Failure, FeedHoles: changes.Holes,
+		FeedDiskBytes: changes.Bytes, FeedFailure: cmp.Or(changes.Failure, n.unread.Health().Failure), FeedHoles: changes.Holes,
 		KeyHistoryBytes: history.Bytes, KeyHistoryFailure: history.Failure, KeyHistoryDropped: history.Dropped,
 	}
 }
@@ -48,6 +49,9 @@ func (n *Node) ContinuousBackups(visit func(name string, at time.Time, confirmed
 func (n *Node) Integrity() disk.Integrity {
 	report, changes, history := n.log.Integrity(), n.changes.Health(), n.revisions.Health()
 	report.Found, report.Last = report.Found+changes.Damaged+history.Damaged, cmp.Or(report.Last, changes.LastDamage, history.LastDamage)
+	kept := n.unread.Health()
+	report.Found += kept.Damaged
+	report.Last = cmp.Or(report.Last, kept.LastDamage)
 	return report
 }
 
@@ -55,7 +59,7 @@ func (n *Node) Integrity() disk.Integrity {
 // the first damage. The cipher may be nil. It ignores the changes after snapshot, the zxid of the newest snapshot, because a
 // start writes them again.
 func VerifyChangeLog(dir string, cipher disk.Cipher, snapshot int64) error {
-	return cmp.Or(changelog.Verify(dir, cipher, snapshot), revisions.Verify(dir, cipher, snapshot))
+	return cmp.Or(changelog.Verify(dir, cipher, snapshot), revisions.Verify(dir, cipher, snapshot), unread.Verify(dir, cipher))
 }
 
 // VitalsOf returns the result of Config.Vitals on another member.

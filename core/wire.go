@@ -125,7 +125,9 @@ func (n *Node) wireChanges() {
 	n.changes = changelog.New(changelog.Config{
 		Disk: files, Bytes: cfg.FeedDiskBytes, Age: cfg.FeedDiskAge, Store: n.store, Now: cfg.now, Logger: n.logger,
 		Capacity: cfg.Feed.Capacity, Details: cfg.Feed.Details, Retain: func(w *feed.Window) { n.backpressure.BeforeBatch(w) },
+		Release: func(through int64) bool { return n.unread.Release(through) },
 	})
+	n.wireSubscriptions(files)
 	n.revisions = revisions.New(revisions.Config{
 		Disk: files, Bytes: cfg.KeyHistoryBytes, Capacity: cfg.Feed.Capacity, Started: cfg.now(),
 		Store: n.store, Peers: n.log, ID: cfg.ID, Logger: n.logger,
@@ -254,6 +256,7 @@ func questions(n *Node) question.Handlers {
 		question.RulesReady:     newRuleReadiness(n).answer,
 		question.SingleWrites:   n.scheduler.AnswerSingleWrites,
 		question.StorePositions: n.resume.AnswerStore,
+		question.Unread:         n.unread.Answer,
 		question.UsedTokens:     n.chores.tokens.answer,
 		question.Vitals:         n.cfg.answerVitals,
 	}

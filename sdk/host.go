@@ -115,6 +115,20 @@ type Host interface {
 	// It also returns CodeNoAuth unless the client's roles let it read the whole of each span.
 	CheckKeys(ctx context.Context, root KeyRoot, who []Identity, reads []KeyRead) error
 
+	// Subscriptions.
+
+	// NextChanges acknowledges changes of a durable subscription, and returns the next changes that the subscriber may read.
+	// It creates a subscription that is missing. A request is idempotent, so repeat it after an error, at any member.
+	//
+	// A final error wraps CodeBadArguments, as when another process has changed the paths, or ErrRevoked. A plugin gets only
+	// the changes that its grant feed covers.
+	NextChanges(ctx context.Context, by Subscriber, request SubscriptionRequest) (SubscriptionPage, error)
+
+	// ManageSubscriptions lists the subscriptions that a subscriber may manage, or changes a subscription and returns it. An
+	// account manages its own, the owner of a space those of its service accounts, and an administrator all. The error wraps
+	// CodeNoNode for a subscription that is missing or belongs to somebody else.
+	ManageSubscriptions(ctx context.Context, by Subscriber, command SubscriptionCommand) ([]Subscription, error)
+
 	// The streams of accounts.
 
 	// AwaitStreams returns all streams, as soon as their Version is another than known; pass 0 at first. A frontend stores the

@@ -47,6 +47,8 @@ type SubscriptionRequest struct {
 	// Working keeps the changes from Unfinished on with this process, for another SubscriptionTimeout. Without it, any
 	// process may get them at once.
 	Working bool
+	// Batch says that the process has tried all changes from Unfinished on, so that each counts as delivered.
+	Batch bool
 	// Undelivered says that the reply with Ack has reached no process. The request acknowledges nothing, and needs no other
 	// field.
 	Undelivered bool

@@ -125,6 +125,16 @@ func (UnimplementedHost) KeyUsers(context.Context, KeyRoot, []Identity) ([][]byt
 	return nil, cannot("list the users of keys")
 }
 
+// NextChanges implements [Host].
+func (UnimplementedHost) NextChanges(context.Context, Subscriber, SubscriptionRequest) (SubscriptionPage, error) {
+	return SubscriptionPage{}, cannot("serve subscriptions")
+}
+
+// ManageSubscriptions implements [Host].
+func (UnimplementedHost) ManageSubscriptions(context.Context, Subscriber, SubscriptionCommand) ([]Subscription, error) {
+	return nil, cannot("manage subscriptions")
+}
+
 // MoveLeader implements [Host].
 func (UnimplementedHost) MoveLeader(context.Context, Operator, string) error {
 	return cannot("move the leadership")

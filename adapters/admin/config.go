@@ -54,6 +54,8 @@ type Config struct {
 
 	// Remarks returns lines for /readyz about faults that do not keep the node from serving; nil: there are none.
 	Remarks func() []string
+	// HasUnreadChanges reports, for /readyz?vote, whether the node has the unread changes of subscriptions; nil: it has.
+	HasUnreadChanges func() bool
 	// CheckFrontends returns an error for /readyz?frontends while a frontend has never started; nil: all have started.
 	// withCause says that the client may see the frontend's own message.
 	CheckFrontends func(withCause bool) error

@@ -15,7 +15,9 @@ import (
 func (s *Server) pages(host sdk.Host) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	mux.HandleFunc("GET /readyz", (&readiness{host: host, remarks: s.cfg.Remarks, checkFrontends: s.checkFrontends}).serve)
+	mux.HandleFunc("GET /readyz", (&readiness{
+		host: host, remarks: s.cfg.Remarks, hasUnread: s.cfg.HasUnreadChanges, checkFrontends: s.checkFrontends,
+	}).serve)
 	mux.HandleFunc("GET /metrics", s.metrics)
 	mux.HandleFunc("GET /status", s.status(host))
 	if s.cfg.Vitals != nil {

@@ -15,6 +15,7 @@ type readiness struct {
 	host    sdk.Host
 	remarks func() []string // Config.Remarks
 
+	hasUnread      func() bool // Config.HasUnreadChanges
 	checkFrontends func(*http.Request) error
 }
 
@@ -38,6 +39,8 @@ func (p *readiness) serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, said.shorten(status.Why), http.StatusServiceUnavailable)
 	case r.URL.Query().Has("vote") && status.Role == sdk.RoleObserver:
 		http.Error(w, "this member serves clients, and has no vote", http.StatusServiceUnavailable)
+	case r.URL.Query().Has("vote") && p.hasUnread != nil && !p.hasUnread():
+		http.Error(w, "this member serves clients, and still fetches the unread changes of subscriptions", http.StatusServiceUnavailable)
 	case unstarted != nil:
 		http.Error(w, unstarted.Error(), http.StatusServiceUnavailable)
 	default:

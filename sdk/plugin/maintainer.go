@@ -96,6 +96,10 @@ func answerMaintain(ctx context.Context, host sdk.Host, request *pluginpb.Mainta
 		answer.Streams, err = answerStreams(ctx, host, request)
 	case pluginpb.Maintain_STREAM_OF:
 		answer.LoginStream, err = answerStreamOf(ctx, host, request)
+	case pluginpb.Maintain_NEXT_CHANGES:
+		answer.Page, err = answerNextChanges(ctx, host, request)
+	case pluginpb.Maintain_MANAGE_SUBSCRIPTIONS:
+		answer.Subscriptions, err = answerManageSubscriptions(ctx, host, request)
 	default:
 		err = fmt.Errorf("this server does not know the request %v: %w", request.GetDo(), sdk.CodeUnimplemented)
 	}

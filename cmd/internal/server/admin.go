@@ -62,7 +62,8 @@ func (f *frontends) addAdmin(cfg *config.Config, opts frontendOptions) {
 			return err == nil && (len(me.Caller.Owns) > 0 || slices.Contains(me.Caller.Rights, access.RightRules))
 		},
 
-		CheckFrontends: opts.startup.check,
+		CheckFrontends:   opts.startup.check,
+		HasUnreadChanges: opts.node.HasUnreadChanges,
 
 		Teams:          adminTeams(cfg.Monitors, f.examiner, opts),
 		RequireLogin:   cfg.AdminRequiresLogin(),

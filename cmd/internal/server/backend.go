@@ -181,6 +181,7 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		SnapshotInterval: cfg.Snapshot.Interval,
 		FeedDiskBytes:    cfg.FeedDiskBytes(),
 		KeyHistoryBytes:  cfg.Etcd.MaxHistory,
+		UnreadBytes:      cfg.NATS.AccountMaxBytes,
 		FeedDiskAge:      cfg.Feed.DiskAge,
 		Feed:             feed.Limits{Bytes: cfg.Feed.MaxBytes, Age: cfg.Feed.MaxAge, Details: cfg.Feed.Details || cfg.NATS.Enabled && cfg.NATS.Details},
 	}

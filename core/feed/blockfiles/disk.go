@@ -78,11 +78,14 @@ func (f *Folder) Room() int64 {
 	if err != nil {
 		return own.room
 	}
-	var stored int64
+	var stored, claims int64
 	for _, s := range d.shares {
 		stored += s.stored
+		if s == own || s.stored > 0 {
+			claims++
+		}
 	}
 	forAll := (int64(d.space.Free()) + stored - int64(d.cfg.MinFree)) / 2
-	own.room = max(forAll/int64(len(d.shares)), forAll-(stored-own.stored))
+	own.room = max(forAll/claims, forAll-(stored-own.stored))
 	return own.room
 }

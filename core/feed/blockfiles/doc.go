@@ -1,5 +1,5 @@
-// Package blockfiles does what the folders of the change log and of the earlier revisions have in common. Each is a [Folder]
-// of one [Disk]. Its owner, package changelog or revisions, has the format and the index, and decides what to write.
+// Package blockfiles does what the folders of the change log, the earlier revisions and the unread changes have in common.
+// Each is a [Folder] of one [Disk]. Its owner has the format and the index, and decides what to write.
 //
 // The files of a folder belong to one member, decide no write, and are in no backup. They are synced only for a snapshot,
 // because raft's log rebuilds what follows. So a disk that fails or hangs is reported in [Health], and stops nothing.

@@ -36,6 +36,10 @@ type Config struct {
 	Retain func(*feed.Window) // frees what the window has retained for the files; called with the state's write lock
 	Now    func() time.Time
 	Logger *slog.Logger
+
+	// Release, unless it is nil, reports whether the changes up to a zxid may go to keep the files within their size. Until
+	// then the files grow; see writer.mayDrop.
+	Release func(through int64) bool
 }
 
 // Log is the change log on disk. Many goroutines may use it at once.
@@ -56,6 +60,7 @@ type Log struct {
 	untidy     bool          // the files have more than the index
 	boundaries []int64       // the zxids after written at which a block must end, ascending
 	reached    chan struct{} // closed when written has reached all boundaries; nil without any
+	factsAfter int64         // see FactsAfter
 	hole       bool          // the window has dropped what the writer needs, and that was reported
 	holes      uint64        // how often that has happened
 }
@@ -106,6 +111,10 @@ func (l *Log) Adopt(w *feed.Window) {
 		l.index.blocks = slices.Clone(blocks[first:end])
 		l.moveTo(l.index.last().last)
 	}
+	if l.written.zxid < w.Last() { // the window comes from a snapshot
+		l.factsAfter = w.Last()
+	}
+	l.factsAfter = min(l.factsAfter, w.Last())
 	l.endBlockAt(w.Last()) // the next start may load the same snapshot
 }
 
@@ -222,6 +231,21 @@ func (l *Log) Floor(s *fsm.State) int64 {
 	}
 	return min(max(floor, s.Horizon()), s.Feed.Floor())
 }
+
+// FactsAfter returns the zxid after which the change log has all changes together with their ACLs, which a snapshot lacks.
+// The caller holds the state.
+func (l *Log) FactsAfter(s *fsm.State) int64 {
+	floor := l.Floor(s)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.window != s.Feed {
+		return max(floor, min(s.AppliedAfter(), s.Feed.Last()))
+	}
+	return max(floor, l.factsAfter)
+}
+
+// Wake makes the writer check the limits of the files again.
+func (l *Log) Wake() { l.folder.Wake() }
 
 // leadsInto reports whether there are blocks, and no hole lies between them and a window. The caller holds mu.
 func (l *Log) leadsInto(w *feed.Window) bool {

@@ -20,11 +20,14 @@ func (w *writer) trim() {
 	for len(blocks) > 0 {
 		first := firstFile(blocks)
 		last := first[len(first)-1]
-		if measure(blocks[len(first):]).weight < w.cfg.Bytes && !w.isOld(last) {
-			if stored <= w.room {
+		rest := measure(blocks[len(first):]).weight
+		if !w.isOld(last) {
+			if rest < w.cfg.Bytes && stored <= w.room || !w.mayDrop(last, rest, stored) {
 				break
 			}
-			w.noteShortened()
+			if rest < w.cfg.Bytes {
+				w.noteShortened()
+			}
 		}
 		through, blocks, stored = last, blocks[len(first):], stored-fileBytes(first)
 	}
@@ -37,6 +40,15 @@ func (w *writer) trim() {
 	case w.room <= 0: // no state has been loaded yet, perhaps for lack of space
 		w.index.blocks, w.torn, w.untidy = nil, nil, true
 	}
+}
+
+// maxHeld is how far the files may exceed Config.Bytes while they wait for Config.Release.
+const maxHeld = 1 << 30
+
+// mayDrop reports whether the file that ends with a block may go. The later files have the weight rest, and all files take
+// some stored bytes. Their room is only half of the free space, so they may exceed it by half for a moment.
+func (w *writer) mayDrop(last *block, rest, stored int64) bool {
+	return w.cfg.Release == nil || rest-w.cfg.Bytes >= maxHeld || stored-stored/3 > w.room || w.cfg.Release(last.last.zxid)
 }
 
 // fileBytes returns the bytes of some blocks and of the heads of their files.

@@ -40,6 +40,7 @@ const (
 	RulesReady     Name = "rules-ready"     // whether the member has compiled some rules
 	SingleWrites   Name = "single-writes"   // a pipeline has delayed single writes of the asker; see package scheduler
 	StorePositions Name = "store-positions" // the answer to GetPositions, from a member that stops
+	Unread         Name = "unread"          // changes that a subscription has not read; see package unread
 	UsedTokens     Name = "used-tokens"     // which tokens from a list the member's clients use
 	Vitals         Name = "vitals"          // the member's health
 )

@@ -16,6 +16,7 @@ import (
 func (m *Machine) applyAccess(t *txn.Txn) {
 	_ = m.server.Notify(Notice{Kind: AccessBegins, Record: t})
 	outcome, before := accounts.Outcome{}, m.Accounts.Version()
+	rights := m.Subscriptions.RightsBefore(m.Accounts, t.Access)
 	if why := m.Migration.Refusal(); why != nil { // the ensemble gives out the zxids
 		outcome.Reply = access.Reply{Code: sdk.CodeNotReadOnly, Error: why.Error()}
 	} else {
@@ -26,7 +27,9 @@ func (m *Machine) applyAccess(t *txn.Txn) {
 		outcome = m.Accounts.Apply(at, t.Identities, t.Access)
 	}
 	if m.Accounts.Version() != before {
+		at := m.subscriptionPlace() // before the changes of this transaction
 		m.Zxid++
+		m.Subscriptions.AccountsChanged(rights, &outcome, at)
 	}
 	if outcome.NewSpace != "" || outcome.RemovedSpace != nil {
 		m.changeOwners()

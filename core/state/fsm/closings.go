@@ -148,6 +148,12 @@ func (s *State) LacksClosings(after int64) bool {
 	return !s.closings.complete && after < s.closings.until
 }
 
+// WasClosed reports whether a path was closed at a zxid or later.
+func (s *State) WasClosed(path string, zxid int64) bool { return s.closings.has(path, zxid) }
+
+// LastClosing returns the zxid of the newest closing.
+func (s *State) LastClosing() int64 { return s.closings.last() }
+
 // EarlierClosings returns the closings that the state did not apply itself, and the zxid at which they end.
 func (s *State) EarlierClosings() (earlier *Closings, until int64) {
 	return s.closings.earlier, s.closings.until

@@ -72,6 +72,7 @@ func (m *Machine) applyStep(f *txn.Foreign) {
 		m.Feed, m.acls = feed.NewAfter(m.feedLimits, m.Zxid), aclLog{after: m.Zxid}
 		m.resetClosings()
 		m.Feed.SetCalendar(m.Calendar)
+		m.restartSubscriptions()
 	case txn.StepLeader:
 		migration.epoch = max(migration.epoch, f.Zxid>>32)
 		if migration.Phase == PhaseStopped {
@@ -96,13 +97,15 @@ func (m *Machine) applyStep(f *txn.Foreign) {
 	}
 }
 
-// beginCopy replaces the data by that of an empty ensemble at a zxid. The members and the accounts stay.
+// beginCopy replaces the data by that of an empty ensemble at a zxid. The members, the accounts and the
+// subscriptions stay.
 func (m *Machine) beginCopy(zxid int64) {
 	m.Replace(&State{
 		Tree: tree.New(), Sessions: sessiontable.NewTable(), Roster: m.Roster, Feed: feed.NewAfter(m.feedLimits, zxid),
 		Calendar: tree.NewCalendar(m.Calendar.Ahead(m.Zxid + 1)), Zxid: zxid, Time: m.Time, Steady: m.Steady,
-		Level: m.Level, Term: m.Term, Migration: m.Migration, Accounts: m.Accounts,
+		Level: m.Level, Term: m.Term, Migration: m.Migration, Accounts: m.Accounts, Subscriptions: m.Subscriptions,
 	})
+	m.restartSubscriptions()
 	m.notify(MigrationCopies, nil)
 	m.writeMemberList()
 }

@@ -49,6 +49,7 @@ func (s *State) enterTerm(term uint64, before int64) {
 	s.beginEpochSince(0, before)
 	if restored {
 		s.Feed.Forget(s.Zxid)
+		s.restartSubscriptions()
 	}
 	if restored && s.Level.Has(feature.RestoredRevisions) {
 		s.leapRevisions()

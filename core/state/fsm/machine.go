@@ -48,6 +48,7 @@ func (m *Machine) Replace(s *State) {
 	m.acls, m.loaded = aclLog{after: m.Zxid}, m.Zxid
 	m.resetClosings()
 	m.adoptHoldings()
+	m.adoptSubscriptions()
 	m.Tree.SetCalendar(m.Calendar)
 	tree.SetRoles(m.Tree, m.Accounts)
 	tree.Condense(m.Tree)
@@ -152,6 +153,8 @@ func (m *Machine) applyRecord(index uint64, t *txn.Txn) error {
 		}
 	case txn.Access:
 		m.applyAccess(t)
+	case txn.Subscribe:
+		m.applySubscribe(t)
 	case txn.Restore:
 		tree.SkipRevisions(m.Tree, restoreRevisions)
 	case txn.Migrate, txn.Import, txn.Follow:

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/grove-coordination/grove/core/auth/accounts"
 	"github.com/grove-coordination/grove/core/session/sessiontable"
+	"github.com/grove-coordination/grove/core/state/subscriptions"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -41,6 +42,9 @@ type Notice struct {
 	Effects []tree.Effect // for NodeSwept, LeaseRevoked and KeysWritten: of the transaction; read them with tree.All
 
 	Access *accounts.Outcome // for AccessApplied
+
+	Subscribe    *subscriptions.Outcome // for SubscribeApplied
+	Subscription int64                  // for SubscriptionChanged: its ID
 }
 
 // NoticeKind says what a Notice reports.
@@ -48,24 +52,26 @@ type NoticeKind uint8
 
 // The kinds of notices.
 const (
-	RulesChanged      NoticeKind = iota + 1 // State.Rules has changed
-	ModulesChanged                          // a node below ModuleRoot has changed, and the rules have not
-	ValuesChanged                           // some of Effects are in a counted subtree
-	SessionExpired                          // the session of Record has expired, and its ephemeral nodes are deleted
-	NodeSwept                               // Record has deleted a container, a node with a time to live, a lease or an unused module
-	SweepApplied                            // the Sweep in Record was applied, whether it deleted its node or not
-	CompareRequested                        // the leader asks for a digest of the state as it is now
-	DigestReceived                          // Record has the digest of a member
-	MigrationAdvanced                       // a record of a migration was applied
-	MigrationCopies                         // a migration has replaced the state by an empty one
-	MigrationFinished                       // the cluster no longer follows the ensemble, and serves clients
-	LeaseRevoked                            // the write in Record has ended a lease
-	AccessBegins                            // Record may change the accounts; AccessApplied follows
-	AccessApplied                           // Record has changed the accounts, or was refused
-	KeysWritten                             // the transaction on keys in Record has succeeded
-	LapseApplied                            // the Lapse in Record was applied
-	ClaimApplied                            // the Claim or the Admit in Record was applied
-	FeedRestarted                           // Effects are too many for the feed, which now begins after their transaction
+	RulesChanged        NoticeKind = iota + 1 // State.Rules has changed
+	ModulesChanged                            // a node below ModuleRoot has changed, and the rules have not
+	ValuesChanged                             // some of Effects are in a counted subtree
+	SessionExpired                            // the session of Record has expired, and its ephemeral nodes are deleted
+	NodeSwept                                 // Record has deleted a container, a node with a time to live, a lease or an unused module
+	SweepApplied                              // the Sweep in Record was applied, whether it deleted its node or not
+	CompareRequested                          // the leader asks for a digest of the state as it is now
+	DigestReceived                            // Record has the digest of a member
+	MigrationAdvanced                         // a record of a migration was applied
+	MigrationCopies                           // a migration has replaced the state by an empty one
+	MigrationFinished                         // the cluster no longer follows the ensemble, and serves clients
+	LeaseRevoked                              // the write in Record has ended a lease
+	AccessBegins                              // Record may change the accounts; AccessApplied follows
+	AccessApplied                             // Record has changed the accounts, or was refused
+	KeysWritten                               // the transaction on keys in Record has succeeded
+	LapseApplied                              // the Lapse in Record was applied
+	ClaimApplied                              // the Claim or the Admit in Record was applied
+	FeedRestarted                             // Effects are too many for the feed, which now begins after their transaction
+	SubscribeApplied                          // Record has changed a subscription, or was refused
+	SubscriptionChanged                       // a subscription has changed, has new changes to read, or was removed
 )
 
 // unobserved implements Clients and Server for a Machine without a server.

@@ -84,7 +84,11 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 		held += m.noteDeletedKey(&e.Change, m.Zxid, e.ACL)
 		m.forgetLease(e)
 		m.clients.Changed(e)
-		if fits && !feed.Skip(e.Path) {
+		skipped := feed.Skip(e.Path)
+		if !skipped {
+			m.Subscriptions.Changed(e.Path, m.Zxid, m.Accounts)
+		}
+		if fits && !skipped {
 			if e.Private {
 				held += m.noteReaders(e, len(changes))
 			}

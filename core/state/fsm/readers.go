@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/auth/accounts"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -102,45 +103,82 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, whole strin
 		if len(kept) == manyKept {
 			kept = slices.Grow(kept, len(t.Changes)-i)
 		}
-		most, least := s.Accounts.Rights(who, c.Path)
-		if most&sdk.PermRead == 0 || s.Accounts.WasInSpace(c.Path, t.Zxid) {
-			continue
-		} else if least&sdk.PermRead != 0 {
-			kept = append(kept, c)
-			continue
-		}
-		_, now, stat, exists := s.Tree.Get(c.Path)
-		var then []sdk.ACL // nil for a public change, and permits all
-		if c.Private {
-			// A node that this transaction has replaced passes the test, but its private delete does not.
-			if then = aclOf(t.Zxid, i); then == nil && exists && stat.Aversion == 0 && stat.Czxid <= t.Zxid && c.Kind != sdk.Deleted {
-				then = now
-			}
-			if then == nil {
-				return false
-			}
-		}
-		could := tree.PermitsAt(s.Accounts, then, who, c.Path, sdk.PermRead)
-		can := tree.PermitsAt(s.Accounts, now, who, c.Path, sdk.PermRead)
-		always := c.Kind == sdk.Deleted || c.Kind == sdk.ACLChanged
-		if could && can {
-			if can, known = s.closings.permit(s.Accounts, who, c.Path, t.Zxid); !known && !always {
-				return false
-			}
-		}
-		if !can {
-			c.Previous = nil
-		}
-		if could && (can || always) {
-			kept = append(kept, c)
-		} else if could && whole != "" && sdk.Below(c.Path, whole) {
+		acl := func() []sdk.ACL { return aclOf(t.Zxid, i) }
+		switch s.Visibility(s.Accounts, who, &c, t.Zxid, acl, t.Zxid) {
+		case Unknown:
 			return false
+		case HiddenLater:
+			if whole != "" && sdk.Below(c.Path, whole) {
+				return false
+			}
+		case ShownWithoutPrevious:
+			c.Previous = nil
+			kept = append(kept, c)
+		case Shown:
+			kept = append(kept, c)
 		}
 	}
 	if t.Changes = kept; len(kept) == 0 {
 		*t = sdk.Transaction{Zxid: t.Zxid} // a progress mark says nothing of the writer
 	}
 	return true
+}
+
+// Visibility says whether a reader gets a change.
+type Visibility uint8
+
+// The values of Visibility.
+const (
+	Unknown              Visibility = iota // it depends on an ACL that this server does not know
+	Hidden                                 // the reader could not read the node then, or lacks a role now
+	HiddenLater                            // a later ACL has shut the reader out
+	ShownWithoutPrevious                   // the reader learns of a delete or an ACL, and may not read the data
+	Shown
+)
+
+// Visibility says whether a reader who is no superuser gets a change with a zxid. The reader's credential is in a table.
+// aclThen returns what ACLOf does for the change. Only the closings from the zxid since on count.
+func (s *State) Visibility(t *accounts.Table, who []sdk.Identity, c *sdk.Change, zxid int64, aclThen func() []sdk.ACL, since int64) Visibility {
+	most, least := t.Rights(who, c.Path)
+	if most&sdk.PermRead == 0 || t.WasInSpace(c.Path, zxid) {
+		return Hidden
+	} else if least&sdk.PermRead != 0 {
+		return Shown
+	}
+	_, now, stat, exists := s.Tree.Get(c.Path)
+	var then []sdk.ACL // nil for a public change, and permits all
+	if c.Private {
+		// A node that this transaction has replaced passes the test, but its private delete does not.
+		if then = aclThen(); then == nil && exists && stat.Aversion == 0 && stat.Czxid <= zxid && c.Kind != sdk.Deleted {
+			then = now
+		}
+		if then == nil {
+			return Unknown
+		}
+	}
+	if !tree.PermitsAt(t, then, who, c.Path, sdk.PermRead) {
+		return Hidden
+	}
+	can, known := tree.PermitsAt(t, now, who, c.Path, sdk.PermRead), true
+	if can {
+		can, known = s.closings.permit(t, who, c.Path, since)
+	}
+	switch {
+	case can:
+		return Shown
+	case c.Kind == sdk.Deleted || c.Kind == sdk.ACLChanged:
+		return ShownWithoutPrevious
+	case !known:
+		return Unknown
+	}
+	return HiddenLater
+}
+
+// ShutsOut reports whether the new ACL of a private change of an ACL keeps a reader out, or is unknown. readers is what
+// ACLOf returns for the change.
+func ShutsOut(t *accounts.Table, who []sdk.Identity, path string, readers []sdk.ACL) bool {
+	acl := newACLOf(readers)
+	return acl == nil || !tree.PermitsAt(t, acl, who, path, sdk.PermRead)
 }
 
 // readersOf returns the ACL that says who may see a change. A client that loses a node by a change of its ACL must learn

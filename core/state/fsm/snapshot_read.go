@@ -16,6 +16,7 @@ import (
 	"github.com/grove-coordination/grove/core/session/sessiontable"
 	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/roster"
+	"github.com/grove-coordination/grove/core/state/subscriptions"
 	"github.com/grove-coordination/grove/core/state/tree"
 )
 
@@ -139,6 +140,10 @@ func (s *State) readTables(r io.Reader, allocate func(int) []byte, limit TreeLim
 	}
 	if s.Holdings == nil && err == nil {
 		s.Holdings, err = holdings.Load(r)
+	}
+	s.Subscriptions = subscriptions.New()
+	if s.Level.Has(feature.Subscriptions) && err == nil {
+		s.Subscriptions, err = subscriptions.Load(r)
 	}
 	return err
 }

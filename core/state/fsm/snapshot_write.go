@@ -12,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/session/holdings"
 	"github.com/grove-coordination/grove/core/state/feature"
+	"github.com/grove-coordination/grove/core/state/subscriptions"
 	"github.com/grove-coordination/grove/core/state/tree"
 )
 
@@ -31,6 +32,7 @@ import (
 //	…       from version 3 on: Migration, and when each session was opened
 //	…       from version 4 on: Accounts
 //	…       only in version 5: Holdings
+//	…       from feature level 9 on: Subscriptions
 //	…       Feed, in its own versioned format
 //	4       CRC-32C of everything before
 const (
@@ -55,6 +57,8 @@ type Image struct {
 	accounts *accounts.Image // nil before version 4
 	holdings *holdings.Image // nil before version 5
 	feed     *feed.Window    // nil leaves the feed out
+
+	subscriptions *subscriptions.Image // nil below feature level 9
 }
 
 // Capture returns an image of the state, which the caller must release. It is quick: the tree keeps the old version of what
@@ -83,6 +87,9 @@ func (s *State) CaptureWithoutFeed() (*Image, error) {
 	}
 	if !s.Holdings.Empty() {
 		i.holdings = s.Holdings.Capture()
+	}
+	if s.Level.Has(feature.Subscriptions) {
+		i.subscriptions = s.Subscriptions.Capture()
 	}
 	i.tree = s.Tree.Capture()
 	return i, nil
@@ -144,6 +151,9 @@ func (i *Image) Encode(w io.Writer, lock Locker) (int64, error) {
 	}
 	if i.holdings != nil {
 		err = errors.Join(err, i.holdings.Save(out))
+	}
+	if i.subscriptions != nil {
+		err = errors.Join(err, i.subscriptions.Save(out))
 	}
 	if i.feed != nil {
 		err = errors.Join(err, i.feed.Save(out))

@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/core/state/roster"
+	"github.com/grove-coordination/grove/core/state/subscriptions"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -23,6 +24,8 @@ type State struct {
 	Roster   *roster.Roster // the members of the cluster
 	Feed     *feed.Window   // the latest changes; each server limits it in its own way
 	Calendar *tree.Calendar // converts between the times that clients see and steady times
+
+	Subscriptions *subscriptions.Table
 
 	Zxid   int64 // of the last transaction
 	Time   int64 // of the last entry by the leader's wall clock, in milliseconds since the Unix epoch

@@ -69,6 +69,8 @@ func Append(dst []byte, t *Txn) []byte {
 		return dst
 	case Access:
 		return appendString(appendIdentities(binary.AppendUvarint(dst, t.Request), t.Identities), t.Access)
+	case Subscribe:
+		return appendString(binary.AppendUvarint(dst, t.Request), t.Command)
 	}
 	panic(fmt.Sprintf("txn: append: unknown kind %d", t.Kind))
 }

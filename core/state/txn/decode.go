@@ -113,6 +113,9 @@ func (t *Txn) read(r *reader) {
 		t.Request = r.Uvarint()
 		t.Identities = readList(r, minIdentity, readIdentity)
 		t.Access = r.Bytes()
+	case Subscribe:
+		t.Request = r.Uvarint()
+		t.Command = r.Bytes()
 	default:
 		r.Fail("its kind %d is unknown", t.Kind)
 	}

@@ -7,7 +7,7 @@
 // # Format
 //
 // The kinds from Raise on belong to feature level 2: they are in the log only after a Raise. Restore belongs to level 3,
-// Access and Lapse to level 4, Trim and Claim to level 5, and Reserve and Admit to level 6.
+// Access and Lapse to level 4, Trim and Claim to level 5, Reserve and Admit to level 6, and Subscribe to level 9.
 //
 // A record has exactly one encoding, so equal records have equal bytes. Old logs must stay readable: version 1 never
 // changes, another layout gets another first byte, and the numbers below are only appended to.
@@ -40,6 +40,7 @@
 //	Admit     the fields of a Claim, and a varint
 //	Claim     session, epoch, identities
 //	Reserve   two varints: capacity, ceiling
+//	Subscribe request, bytes
 //
 //	string, bytes       length as uvarint, then the bytes
 //	data                0 for nil, else length + 1 as uvarint, then the bytes

@@ -7,31 +7,32 @@ type Kind uint8
 
 // The kinds of transaction.
 const (
-	Open     Kind = 1 + iota // make a session; its id is made when the record is applied
-	Resume                   // take up a session that exists
-	Write                    // one write of a session: create to multi, sync, closeSession
-	Expire                   // the leader ends a session whose time-out has passed
-	Sweep                    // the leader removes a container or a node with a time to live whose end has come
-	Announce                 // a node tells where it listens for clients
-	Discard                  // the leader removes a node that nobody needs under the rules there are
-	Raise                    // from here on the log may have what belongs to a feature level; the first kind of level 2
-	Compare                  // every node computes a digest of its state as of this entry
-	Digest                   // a node tells its digest
-	Continue                 // zxids continue above a zxid, which may come from elsewhere
-	Migrate                  // a step of a migration from a ZooKeeper ensemble
-	Import                   // sessions and nodes of the ensemble
-	Follow                   // transactions of the ensemble, in their order
-	Renew                    // give a session another password or, without one, end that its old one counts
-	Invite                   // observers of whom a reconfiguration makes voters get their votes when they have the log
-	Hold                     // a reconfiguration begins or ends: /zookeeper/config is written once for all its steps
-	Clock                    // the steady time of the leader when it proposed the entry; the last record of the entry
-	Restore                  // the cluster has gone back to a backup, and counted subtrees skip revisions; of level 3
-	Access                   // a change of the accounts, roles, tokens or spaces; of level 4
-	Lapse                    // the leader ends leases, or notes when they end; of level 4
-	Trim                     // the leader says how much room the history has, and lets it delete old entries; of level 5
-	Claim                    // a server says as which user the client of a session has logged in; of level 5
-	Reserve                  // the leader says where the memory for data ends; of level 6
-	Admit                    // a Claim that fails if the user has too many sessions; of level 6
+	Open      Kind = 1 + iota // make a session; its id is made when the record is applied
+	Resume                    // take up a session that exists
+	Write                     // one write of a session: create to multi, sync, closeSession
+	Expire                    // the leader ends a session whose time-out has passed
+	Sweep                     // the leader removes a container or a node with a time to live whose end has come
+	Announce                  // a node tells where it listens for clients
+	Discard                   // the leader removes a node that nobody needs under the rules there are
+	Raise                     // from here on the log may have what belongs to a feature level; the first kind of level 2
+	Compare                   // every node computes a digest of its state as of this entry
+	Digest                    // a node tells its digest
+	Continue                  // zxids continue above a zxid, which may come from elsewhere
+	Migrate                   // a step of a migration from a ZooKeeper ensemble
+	Import                    // sessions and nodes of the ensemble
+	Follow                    // transactions of the ensemble, in their order
+	Renew                     // give a session another password or, without one, end that its old one counts
+	Invite                    // observers of whom a reconfiguration makes voters get their votes when they have the log
+	Hold                      // a reconfiguration begins or ends: /zookeeper/config is written once for all its steps
+	Clock                     // the steady time of the leader when it proposed the entry; the last record of the entry
+	Restore                   // the cluster has gone back to a backup, and counted subtrees skip revisions; of level 3
+	Access                    // a change of the accounts, roles, tokens or spaces; of level 4
+	Lapse                     // the leader ends leases, or notes when they end; of level 4
+	Trim                      // the leader says how much room the history has, and lets it delete old entries; of level 5
+	Claim                     // a server says as which user the client of a session has logged in; of level 5
+	Reserve                   // the leader says where the memory for data ends; of level 6
+	Admit                     // a Claim that fails if the user has too many sessions; of level 6
+	Subscribe                 // a change of a durable subscription; of level 9
 )
 
 // String is the kind in one word, for logs.
@@ -87,6 +88,8 @@ func (k Kind) String() string {
 		return "claim"
 	case Admit:
 		return "admit"
+	case Subscribe:
+		return "subscribe"
 	}
 	return "unknown"
 }
@@ -96,7 +99,7 @@ type Txn struct {
 	Kind   Kind
 	Origin string // id of the node that has proposed the record, and waits for its outcome when it is an Open or a Resume; empty for a Write
 
-	Request  uint64 // Open, Resume, Access: number of the request at its origin
+	Request  uint64 // Open, Resume, Access, Subscribe: number of the request at its origin
 	Timeout  int64  // Open, Resume: agreed time-out of the session in milliseconds; Hold: for how long at most, 0 for the end
 	Password []byte // Open: the new secret; Resume: the one the client gave; Renew: the new one, or none
 
@@ -113,6 +116,7 @@ type Txn struct {
 	Steady     int64          // Clock: in milliseconds; Lapse: the time on the clock for leases, or 0
 	Above      int64          // Continue: a zxid that clients may have seen; 0 for none but those of this cluster
 	Access     []byte         // Access: the change, as core/auth/accounts encodes it
+	Command    []byte         // Subscribe: the command, as core/state/subscriptions encodes it
 	Leases     []Lease        // Lapse
 	Ceiling    int64          // Trim: see history.Keeper; Reserve: the Full of storage.Reserve; Admit: the limit of sessions
 	Capacity   int64          // Reserve

@@ -715,13 +715,15 @@ func (KeyField) EnumDescriptor() ([]byte, []int) {
 type Maintain_Do int32
 
 const (
-	Maintain_MEASURE       Maintain_Do = 0
-	Maintain_LEASE_TTLS    Maintain_Do = 1 // needs the grant leases
-	Maintain_MOVE_LEADER   Maintain_Do = 2 // needs the grant leader
-	Maintain_KEY_USERS     Maintain_Do = 3 // needs the grants backup and as:keys
-	Maintain_CHECK_KEYS    Maintain_Do = 4 // fails unless the client may see the reads; needs the grants of ReadKeys
-	Maintain_AWAIT_STREAMS Maintain_Do = 5 // answers when the version is another than known; needs the grant streams
-	Maintain_STREAM_OF     Maintain_Do = 6 // of the operator; needs the grant streams
+	Maintain_MEASURE              Maintain_Do = 0
+	Maintain_LEASE_TTLS           Maintain_Do = 1 // needs the grant leases
+	Maintain_MOVE_LEADER          Maintain_Do = 2 // needs the grant leader
+	Maintain_KEY_USERS            Maintain_Do = 3 // needs the grants backup and as:keys
+	Maintain_CHECK_KEYS           Maintain_Do = 4 // fails unless the client may see the reads; needs the grants of ReadKeys
+	Maintain_AWAIT_STREAMS        Maintain_Do = 5 // answers when the version is another than known; needs the grant streams
+	Maintain_STREAM_OF            Maintain_Do = 6 // of the operator; needs the grant streams
+	Maintain_NEXT_CHANGES         Maintain_Do = 7 // of a subscription of the operator, or without one of the plugin; needs the grant feed
+	Maintain_MANAGE_SUBSCRIPTIONS Maintain_Do = 8 // likewise
 )
 
 // Enum value maps for Maintain_Do.
@@ -734,15 +736,19 @@ var (
 		4: "CHECK_KEYS",
 		5: "AWAIT_STREAMS",
 		6: "STREAM_OF",
+		7: "NEXT_CHANGES",
+		8: "MANAGE_SUBSCRIPTIONS",
 	}
 	Maintain_Do_value = map[string]int32{
-		"MEASURE":       0,
-		"LEASE_TTLS":    1,
-		"MOVE_LEADER":   2,
-		"KEY_USERS":     3,
-		"CHECK_KEYS":    4,
-		"AWAIT_STREAMS": 5,
-		"STREAM_OF":     6,
+		"MEASURE":              0,
+		"LEASE_TTLS":           1,
+		"MOVE_LEADER":          2,
+		"KEY_USERS":            3,
+		"CHECK_KEYS":           4,
+		"AWAIT_STREAMS":        5,
+		"STREAM_OF":            6,
+		"NEXT_CHANGES":         7,
+		"MANAGE_SUBSCRIPTIONS": 8,
 	}
 )
 
@@ -822,7 +828,7 @@ func (x KeyComparison_Relation) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyComparison_Relation.Descriptor instead.
 func (KeyComparison_Relation) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{49, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{55, 0}
 }
 
 type KeyStep_Kind int32
@@ -874,7 +880,7 @@ func (x KeyStep_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyStep_Kind.Descriptor instead.
 func (KeyStep_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{50, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{56, 0}
 }
 
 type Fault_Kind int32
@@ -947,7 +953,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{58, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{64, 0}
 }
 
 type DescribeRequest struct {
@@ -1964,6 +1970,8 @@ type Maintain struct {
 	Reads         []*KeyRead             `protobuf:"bytes,5,rep,name=reads,proto3" json:"reads,omitempty"`
 	Known         uint64                 `protobuf:"varint,6,opt,name=known,proto3" json:"known,omitempty"` // the version of the streams
 	Add           bool                   `protobuf:"varint,7,opt,name=add,proto3" json:"add,omitempty"`     // the stream that a token gets on demand
+	Next          *SubscriptionRequest   `protobuf:"bytes,8,opt,name=next,proto3" json:"next,omitempty"`
+	Command       *SubscriptionCommand   `protobuf:"bytes,9,opt,name=command,proto3" json:"command,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2047,6 +2055,20 @@ func (x *Maintain) GetAdd() bool {
 	return false
 }
 
+func (x *Maintain) GetNext() *SubscriptionRequest {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
+func (x *Maintain) GetCommand() *SubscriptionCommand {
+	if x != nil {
+		return x.Command
+	}
+	return nil
+}
+
 // KeyRead has the fields of sdk.KeyRead.
 type KeyRead struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2115,6 +2137,8 @@ type Maintained struct {
 	KeyUsers      [][]byte               `protobuf:"bytes,3,rep,name=key_users,json=keyUsers,proto3" json:"key_users,omitempty"`
 	Streams       *AccountStreams        `protobuf:"bytes,4,opt,name=streams,proto3" json:"streams,omitempty"`
 	LoginStream   *LoginStream           `protobuf:"bytes,5,opt,name=login_stream,json=loginStream,proto3" json:"login_stream,omitempty"`
+	Page          *SubscriptionPage      `protobuf:"bytes,6,opt,name=page,proto3" json:"page,omitempty"`
+	Subscriptions []*Subscription        `protobuf:"bytes,7,rep,name=subscriptions,proto3" json:"subscriptions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2184,6 +2208,586 @@ func (x *Maintained) GetLoginStream() *LoginStream {
 	return nil
 }
 
+func (x *Maintained) GetPage() *SubscriptionPage {
+	if x != nil {
+		return x.Page
+	}
+	return nil
+}
+
+func (x *Maintained) GetSubscriptions() []*Subscription {
+	if x != nil {
+		return x.Subscriptions
+	}
+	return nil
+}
+
+// Position has the fields of sdk.Position.
+type Position struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Zxid          int64                  `protobuf:"varint,1,opt,name=zxid,proto3" json:"zxid,omitempty"`
+	Index         int64                  `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Position) Reset() {
+	*x = Position{}
+	mi := &file_frontend_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Position) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Position) ProtoMessage() {}
+
+func (x *Position) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Position.ProtoReflect.Descriptor instead.
+func (*Position) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Position) GetZxid() int64 {
+	if x != nil {
+		return x.Zxid
+	}
+	return 0
+}
+
+func (x *Position) GetIndex() int64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+// SubscriptionRequest has the fields of sdk.SubscriptionRequest.
+type SubscriptionRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          []byte                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Paths         [][]byte               `protobuf:"bytes,2,rep,name=paths,proto3" json:"paths,omitempty"`
+	Pool          bool                   `protobuf:"varint,3,opt,name=pool,proto3" json:"pool,omitempty"`
+	Ack           []byte                 `protobuf:"bytes,4,opt,name=ack,proto3" json:"ack,omitempty"`
+	Unfinished    *Position              `protobuf:"bytes,5,opt,name=unfinished,proto3" json:"unfinished,omitempty"`
+	Working       bool                   `protobuf:"varint,6,opt,name=working,proto3" json:"working,omitempty"`
+	Batch         bool                   `protobuf:"varint,7,opt,name=batch,proto3" json:"batch,omitempty"`
+	Undelivered   bool                   `protobuf:"varint,8,opt,name=undelivered,proto3" json:"undelivered,omitempty"`
+	Max           int64                  `protobuf:"varint,9,opt,name=max,proto3" json:"max,omitempty"`
+	MaxBytes      int64                  `protobuf:"varint,10,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	WaitNanos     int64                  `protobuf:"varint,11,opt,name=wait_nanos,json=waitNanos,proto3" json:"wait_nanos,omitempty"`
+	Start         *Position              `protobuf:"bytes,12,opt,name=start,proto3" json:"start,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubscriptionRequest) Reset() {
+	*x = SubscriptionRequest{}
+	mi := &file_frontend_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubscriptionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubscriptionRequest) ProtoMessage() {}
+
+func (x *SubscriptionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubscriptionRequest.ProtoReflect.Descriptor instead.
+func (*SubscriptionRequest) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *SubscriptionRequest) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *SubscriptionRequest) GetPaths() [][]byte {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
+func (x *SubscriptionRequest) GetPool() bool {
+	if x != nil {
+		return x.Pool
+	}
+	return false
+}
+
+func (x *SubscriptionRequest) GetAck() []byte {
+	if x != nil {
+		return x.Ack
+	}
+	return nil
+}
+
+func (x *SubscriptionRequest) GetUnfinished() *Position {
+	if x != nil {
+		return x.Unfinished
+	}
+	return nil
+}
+
+func (x *SubscriptionRequest) GetWorking() bool {
+	if x != nil {
+		return x.Working
+	}
+	return false
+}
+
+func (x *SubscriptionRequest) GetBatch() bool {
+	if x != nil {
+		return x.Batch
+	}
+	return false
+}
+
+func (x *SubscriptionRequest) GetUndelivered() bool {
+	if x != nil {
+		return x.Undelivered
+	}
+	return false
+}
+
+func (x *SubscriptionRequest) GetMax() int64 {
+	if x != nil {
+		return x.Max
+	}
+	return 0
+}
+
+func (x *SubscriptionRequest) GetMaxBytes() int64 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
+func (x *SubscriptionRequest) GetWaitNanos() int64 {
+	if x != nil {
+		return x.WaitNanos
+	}
+	return 0
+}
+
+func (x *SubscriptionRequest) GetStart() *Position {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+// SubscriptionPage has the fields of sdk.SubscriptionPage.
+type SubscriptionPage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ack           []byte                 `protobuf:"bytes,1,opt,name=ack,proto3" json:"ack,omitempty"`
+	Gap           bool                   `protobuf:"varint,2,opt,name=gap,proto3" json:"gap,omitempty"`
+	Changes       []*Delivery            `protobuf:"bytes,3,rep,name=changes,proto3" json:"changes,omitempty"`
+	Outdated      bool                   `protobuf:"varint,4,opt,name=outdated,proto3" json:"outdated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubscriptionPage) Reset() {
+	*x = SubscriptionPage{}
+	mi := &file_frontend_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubscriptionPage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubscriptionPage) ProtoMessage() {}
+
+func (x *SubscriptionPage) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubscriptionPage.ProtoReflect.Descriptor instead.
+func (*SubscriptionPage) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *SubscriptionPage) GetAck() []byte {
+	if x != nil {
+		return x.Ack
+	}
+	return nil
+}
+
+func (x *SubscriptionPage) GetGap() bool {
+	if x != nil {
+		return x.Gap
+	}
+	return false
+}
+
+func (x *SubscriptionPage) GetChanges() []*Delivery {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *SubscriptionPage) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
+}
+
+// Delivery has the fields of sdk.Delivery.
+type Delivery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Change        *Change                `protobuf:"bytes,1,opt,name=change,proto3" json:"change,omitempty"`
+	Zxid          int64                  `protobuf:"varint,2,opt,name=zxid,proto3" json:"zxid,omitempty"`
+	Index         int64                  `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
+	Time          int64                  `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
+	Deliveries    int64                  `protobuf:"varint,5,opt,name=deliveries,proto3" json:"deliveries,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Delivery) Reset() {
+	*x = Delivery{}
+	mi := &file_frontend_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Delivery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Delivery) ProtoMessage() {}
+
+func (x *Delivery) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
+func (*Delivery) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Delivery) GetChange() *Change {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+func (x *Delivery) GetZxid() int64 {
+	if x != nil {
+		return x.Zxid
+	}
+	return 0
+}
+
+func (x *Delivery) GetIndex() int64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Delivery) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *Delivery) GetDeliveries() int64 {
+	if x != nil {
+		return x.Deliveries
+	}
+	return 0
+}
+
+// SubscriptionCommand has the fields of sdk.SubscriptionCommand.
+type SubscriptionCommand struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Do            []byte                 `protobuf:"bytes,1,opt,name=do,proto3" json:"do,omitempty"`
+	All           bool                   `protobuf:"varint,2,opt,name=all,proto3" json:"all,omitempty"`
+	Name          []byte                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Id            int64                  `protobuf:"varint,4,opt,name=id,proto3" json:"id,omitempty"`
+	Zxid          int64                  `protobuf:"varint,5,opt,name=zxid,proto3" json:"zxid,omitempty"`
+	Time          int64                  `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubscriptionCommand) Reset() {
+	*x = SubscriptionCommand{}
+	mi := &file_frontend_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubscriptionCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubscriptionCommand) ProtoMessage() {}
+
+func (x *SubscriptionCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubscriptionCommand.ProtoReflect.Descriptor instead.
+func (*SubscriptionCommand) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *SubscriptionCommand) GetDo() []byte {
+	if x != nil {
+		return x.Do
+	}
+	return nil
+}
+
+func (x *SubscriptionCommand) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
+func (x *SubscriptionCommand) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *SubscriptionCommand) GetId() int64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *SubscriptionCommand) GetZxid() int64 {
+	if x != nil {
+		return x.Zxid
+	}
+	return 0
+}
+
+func (x *SubscriptionCommand) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+// Subscription has the fields of sdk.Subscription.
+type Subscription struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            int64                  `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Account       []byte                 `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Limit         [][]byte               `protobuf:"bytes,3,rep,name=limit,proto3" json:"limit,omitempty"`
+	Frontend      []byte                 `protobuf:"bytes,4,opt,name=frontend,proto3" json:"frontend,omitempty"`
+	Name          []byte                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
+	Paths         [][]byte               `protobuf:"bytes,6,rep,name=paths,proto3" json:"paths,omitempty"`
+	Pool          bool                   `protobuf:"varint,7,opt,name=pool,proto3" json:"pool,omitempty"`
+	Offset        *Position              `protobuf:"bytes,8,opt,name=offset,proto3" json:"offset,omitempty"`
+	Pending       int64                  `protobuf:"varint,9,opt,name=pending,proto3" json:"pending,omitempty"`
+	Unacked       int64                  `protobuf:"varint,10,opt,name=unacked,proto3" json:"unacked,omitempty"`
+	Deliveries    int64                  `protobuf:"varint,11,opt,name=deliveries,proto3" json:"deliveries,omitempty"`
+	OldestPath    []byte                 `protobuf:"bytes,12,opt,name=oldest_path,json=oldestPath,proto3" json:"oldest_path,omitempty"`
+	LastDelivery  int64                  `protobuf:"varint,13,opt,name=last_delivery,json=lastDelivery,proto3" json:"last_delivery,omitempty"`
+	State         []byte                 `protobuf:"bytes,14,opt,name=state,proto3" json:"state,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Subscription) Reset() {
+	*x = Subscription{}
+	mi := &file_frontend_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Subscription) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Subscription) ProtoMessage() {}
+
+func (x *Subscription) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Subscription.ProtoReflect.Descriptor instead.
+func (*Subscription) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *Subscription) GetId() int64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Subscription) GetAccount() []byte {
+	if x != nil {
+		return x.Account
+	}
+	return nil
+}
+
+func (x *Subscription) GetLimit() [][]byte {
+	if x != nil {
+		return x.Limit
+	}
+	return nil
+}
+
+func (x *Subscription) GetFrontend() []byte {
+	if x != nil {
+		return x.Frontend
+	}
+	return nil
+}
+
+func (x *Subscription) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *Subscription) GetPaths() [][]byte {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
+func (x *Subscription) GetPool() bool {
+	if x != nil {
+		return x.Pool
+	}
+	return false
+}
+
+func (x *Subscription) GetOffset() *Position {
+	if x != nil {
+		return x.Offset
+	}
+	return nil
+}
+
+func (x *Subscription) GetPending() int64 {
+	if x != nil {
+		return x.Pending
+	}
+	return 0
+}
+
+func (x *Subscription) GetUnacked() int64 {
+	if x != nil {
+		return x.Unacked
+	}
+	return 0
+}
+
+func (x *Subscription) GetDeliveries() int64 {
+	if x != nil {
+		return x.Deliveries
+	}
+	return 0
+}
+
+func (x *Subscription) GetOldestPath() []byte {
+	if x != nil {
+		return x.OldestPath
+	}
+	return nil
+}
+
+func (x *Subscription) GetLastDelivery() int64 {
+	if x != nil {
+		return x.LastDelivery
+	}
+	return 0
+}
+
+func (x *Subscription) GetState() []byte {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
 // AccountStreams has the fields of sdk.Streams.
 type AccountStreams struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2197,7 +2801,7 @@ type AccountStreams struct {
 
 func (x *AccountStreams) Reset() {
 	*x = AccountStreams{}
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2209,7 +2813,7 @@ func (x *AccountStreams) String() string {
 func (*AccountStreams) ProtoMessage() {}
 
 func (x *AccountStreams) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2222,7 +2826,7 @@ func (x *AccountStreams) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountStreams.ProtoReflect.Descriptor instead.
 func (*AccountStreams) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{14}
+	return file_frontend_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AccountStreams) GetVersion() uint64 {
@@ -2267,7 +2871,7 @@ type AccountStream struct {
 
 func (x *AccountStream) Reset() {
 	*x = AccountStream{}
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2279,7 +2883,7 @@ func (x *AccountStream) String() string {
 func (*AccountStream) ProtoMessage() {}
 
 func (x *AccountStream) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2292,7 +2896,7 @@ func (x *AccountStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountStream.ProtoReflect.Descriptor instead.
 func (*AccountStream) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{15}
+	return file_frontend_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AccountStream) GetId() int64 {
@@ -2341,7 +2945,7 @@ type FormerSpace struct {
 
 func (x *FormerSpace) Reset() {
 	*x = FormerSpace{}
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2353,7 +2957,7 @@ func (x *FormerSpace) String() string {
 func (*FormerSpace) ProtoMessage() {}
 
 func (x *FormerSpace) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2366,7 +2970,7 @@ func (x *FormerSpace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerSpace.ProtoReflect.Descriptor instead.
 func (*FormerSpace) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{16}
+	return file_frontend_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FormerSpace) GetPath() []byte {
@@ -2397,7 +3001,7 @@ type LoginStream struct {
 
 func (x *LoginStream) Reset() {
 	*x = LoginStream{}
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2409,7 +3013,7 @@ func (x *LoginStream) String() string {
 func (*LoginStream) ProtoMessage() {}
 
 func (x *LoginStream) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2422,7 +3026,7 @@ func (x *LoginStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginStream.ProtoReflect.Descriptor instead.
 func (*LoginStream) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{17}
+	return file_frontend_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LoginStream) GetId() int64 {
@@ -2480,7 +3084,7 @@ type Measures struct {
 
 func (x *Measures) Reset() {
 	*x = Measures{}
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2492,7 +3096,7 @@ func (x *Measures) String() string {
 func (*Measures) ProtoMessage() {}
 
 func (x *Measures) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2505,7 +3109,7 @@ func (x *Measures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measures.ProtoReflect.Descriptor instead.
 func (*Measures) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{18}
+	return file_frontend_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Measures) GetCommitted() uint64 {
@@ -2598,7 +3202,7 @@ type PeerMeasures struct {
 
 func (x *PeerMeasures) Reset() {
 	*x = PeerMeasures{}
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2610,7 +3214,7 @@ func (x *PeerMeasures) String() string {
 func (*PeerMeasures) ProtoMessage() {}
 
 func (x *PeerMeasures) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2623,7 +3227,7 @@ func (x *PeerMeasures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMeasures.ProtoReflect.Descriptor instead.
 func (*PeerMeasures) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{19}
+	return file_frontend_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PeerMeasures) GetId() []byte {
@@ -2672,7 +3276,7 @@ type Histogram struct {
 
 func (x *Histogram) Reset() {
 	*x = Histogram{}
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2684,7 +3288,7 @@ func (x *Histogram) String() string {
 func (*Histogram) ProtoMessage() {}
 
 func (x *Histogram) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2697,7 +3301,7 @@ func (x *Histogram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
 func (*Histogram) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{20}
+	return file_frontend_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Histogram) GetBoundsNanos() []int64 {
@@ -2737,7 +3341,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2749,7 +3353,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2762,7 +3366,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{21}
+	return file_frontend_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Open) GetSessionId() int64 {
@@ -2834,7 +3438,7 @@ type Opened struct {
 
 func (x *Opened) Reset() {
 	*x = Opened{}
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2846,7 +3450,7 @@ func (x *Opened) String() string {
 func (*Opened) ProtoMessage() {}
 
 func (x *Opened) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2859,7 +3463,7 @@ func (x *Opened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opened.ProtoReflect.Descriptor instead.
 func (*Opened) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{22}
+	return file_frontend_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Opened) GetSessionId() int64 {
@@ -2907,7 +3511,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2919,7 +3523,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2932,7 +3536,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{23}
+	return file_frontend_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Submit) GetCookie() uint64 {
@@ -2958,7 +3562,7 @@ type Messages struct {
 
 func (x *Messages) Reset() {
 	*x = Messages{}
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2970,7 +3574,7 @@ func (x *Messages) String() string {
 func (*Messages) ProtoMessage() {}
 
 func (x *Messages) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2983,7 +3587,7 @@ func (x *Messages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Messages.ProtoReflect.Descriptor instead.
 func (*Messages) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{24}
+	return file_frontend_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Messages) GetMessages() []*Message {
@@ -3015,7 +3619,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3027,7 +3631,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3040,7 +3644,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{25}
+	return file_frontend_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Follow) GetFrom() int64 {
@@ -3123,7 +3727,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3135,7 +3739,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3148,7 +3752,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{26}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Reader) GetIdentities() []*Identity {
@@ -3168,7 +3772,7 @@ type Followed struct {
 
 func (x *Followed) Reset() {
 	*x = Followed{}
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3180,7 +3784,7 @@ func (x *Followed) String() string {
 func (*Followed) ProtoMessage() {}
 
 func (x *Followed) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3193,7 +3797,7 @@ func (x *Followed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Followed.ProtoReflect.Descriptor instead.
 func (*Followed) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{27}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Followed) GetForReader() bool {
@@ -3219,7 +3823,7 @@ type Transactions struct {
 
 func (x *Transactions) Reset() {
 	*x = Transactions{}
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3231,7 +3835,7 @@ func (x *Transactions) String() string {
 func (*Transactions) ProtoMessage() {}
 
 func (x *Transactions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3244,7 +3848,7 @@ func (x *Transactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transactions.ProtoReflect.Descriptor instead.
 func (*Transactions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{28}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Transactions) GetTransactions() []*Transaction {
@@ -3266,7 +3870,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3278,7 +3882,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3291,7 +3895,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{29}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Snapshot) GetPath() []byte {
@@ -3325,7 +3929,7 @@ type Snapshotted struct {
 
 func (x *Snapshotted) Reset() {
 	*x = Snapshotted{}
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3337,7 +3941,7 @@ func (x *Snapshotted) String() string {
 func (*Snapshotted) ProtoMessage() {}
 
 func (x *Snapshotted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3350,7 +3954,7 @@ func (x *Snapshotted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshotted.ProtoReflect.Descriptor instead.
 func (*Snapshotted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{30}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Snapshotted) GetZxid() int64 {
@@ -3376,7 +3980,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3388,7 +3992,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3401,7 +4005,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Changes) GetChanges() []*Change {
@@ -3421,7 +4025,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3433,7 +4037,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3446,7 +4050,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *StatusRequest) GetKnownOutage() string {
@@ -3464,7 +4068,7 @@ type Close struct {
 
 func (x *Close) Reset() {
 	*x = Close{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3476,7 +4080,7 @@ func (x *Close) String() string {
 func (*Close) ProtoMessage() {}
 
 func (x *Close) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3489,7 +4093,7 @@ func (x *Close) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Close.ProtoReflect.Descriptor instead.
 func (*Close) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 type Credit struct {
@@ -3501,7 +4105,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3513,7 +4117,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3526,7 +4130,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Credit) GetBytes() uint32 {
@@ -3547,7 +4151,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +4163,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +4176,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Ready) GetWhere() string {
@@ -3608,7 +4212,7 @@ type TooLarge struct {
 
 func (x *TooLarge) Reset() {
 	*x = TooLarge{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3620,7 +4224,7 @@ func (x *TooLarge) String() string {
 func (*TooLarge) ProtoMessage() {}
 
 func (x *TooLarge) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3633,7 +4237,7 @@ func (x *TooLarge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TooLarge.ProtoReflect.Descriptor instead.
 func (*TooLarge) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *TooLarge) GetIdentities() []*Identity {
@@ -3672,7 +4276,7 @@ type LogIn struct {
 
 func (x *LogIn) Reset() {
 	*x = LogIn{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3684,7 +4288,7 @@ func (x *LogIn) String() string {
 func (*LogIn) ProtoMessage() {}
 
 func (x *LogIn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3697,7 +4301,7 @@ func (x *LogIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogIn.ProtoReflect.Descriptor instead.
 func (*LogIn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *LogIn) GetUser() []byte {
@@ -3752,7 +4356,7 @@ type LoggedIn struct {
 
 func (x *LoggedIn) Reset() {
 	*x = LoggedIn{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3764,7 +4368,7 @@ func (x *LoggedIn) String() string {
 func (*LoggedIn) ProtoMessage() {}
 
 func (x *LoggedIn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3777,7 +4381,7 @@ func (x *LoggedIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoggedIn.ProtoReflect.Descriptor instead.
 func (*LoggedIn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *LoggedIn) GetIdentities() []*Identity {
@@ -3798,7 +4402,7 @@ type AwaitRights struct {
 
 func (x *AwaitRights) Reset() {
 	*x = AwaitRights{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3810,7 +4414,7 @@ func (x *AwaitRights) String() string {
 func (*AwaitRights) ProtoMessage() {}
 
 func (x *AwaitRights) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3823,7 +4427,7 @@ func (x *AwaitRights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRights.ProtoReflect.Descriptor instead.
 func (*AwaitRights) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *AwaitRights) GetIdentities() []*Identity {
@@ -3854,7 +4458,7 @@ type Rights struct {
 
 func (x *Rights) Reset() {
 	*x = Rights{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3866,7 +4470,7 @@ func (x *Rights) String() string {
 func (*Rights) ProtoMessage() {}
 
 func (x *Rights) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3879,7 +4483,7 @@ func (x *Rights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rights.ProtoReflect.Descriptor instead.
 func (*Rights) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Rights) GetVersion() uint64 {
@@ -3937,7 +4541,7 @@ type KeyPerm struct {
 
 func (x *KeyPerm) Reset() {
 	*x = KeyPerm{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3949,7 +4553,7 @@ func (x *KeyPerm) String() string {
 func (*KeyPerm) ProtoMessage() {}
 
 func (x *KeyPerm) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3962,7 +4566,7 @@ func (x *KeyPerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyPerm.ProtoReflect.Descriptor instead.
 func (*KeyPerm) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *KeyPerm) GetRoot() []byte {
@@ -4003,7 +4607,7 @@ type SubtreePerm struct {
 
 func (x *SubtreePerm) Reset() {
 	*x = SubtreePerm{}
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4015,7 +4619,7 @@ func (x *SubtreePerm) String() string {
 func (*SubtreePerm) ProtoMessage() {}
 
 func (x *SubtreePerm) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4028,7 +4632,7 @@ func (x *SubtreePerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtreePerm.ProtoReflect.Descriptor instead.
 func (*SubtreePerm) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{42}
+	return file_frontend_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SubtreePerm) GetPath() []byte {
@@ -4054,7 +4658,7 @@ type Sync struct {
 
 func (x *Sync) Reset() {
 	*x = Sync{}
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4066,7 +4670,7 @@ func (x *Sync) String() string {
 func (*Sync) ProtoMessage() {}
 
 func (x *Sync) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4079,7 +4683,7 @@ func (x *Sync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sync.ProtoReflect.Descriptor instead.
 func (*Sync) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43}
+	return file_frontend_proto_rawDescGZIP(), []int{49}
 }
 
 // ReadKeys evaluates a transaction on the keys of a counted subtree at this member. It ignores ACLs and changes nothing.
@@ -4095,7 +4699,7 @@ type ReadKeys struct {
 
 func (x *ReadKeys) Reset() {
 	*x = ReadKeys{}
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4107,7 +4711,7 @@ func (x *ReadKeys) String() string {
 func (*ReadKeys) ProtoMessage() {}
 
 func (x *ReadKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4120,7 +4724,7 @@ func (x *ReadKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadKeys.ProtoReflect.Descriptor instead.
 func (*ReadKeys) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44}
+	return file_frontend_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ReadKeys) GetRoot() []byte {
@@ -4169,7 +4773,7 @@ type KeyRequest struct {
 
 func (x *KeyRequest) Reset() {
 	*x = KeyRequest{}
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4181,7 +4785,7 @@ func (x *KeyRequest) String() string {
 func (*KeyRequest) ProtoMessage() {}
 
 func (x *KeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4194,7 +4798,7 @@ func (x *KeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRequest.ProtoReflect.Descriptor instead.
 func (*KeyRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{45}
+	return file_frontend_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *KeyRequest) GetRoot() []byte {
@@ -4266,7 +4870,7 @@ type ReadKeyEvents struct {
 
 func (x *ReadKeyEvents) Reset() {
 	*x = ReadKeyEvents{}
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4278,7 +4882,7 @@ func (x *ReadKeyEvents) String() string {
 func (*ReadKeyEvents) ProtoMessage() {}
 
 func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4291,7 +4895,7 @@ func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadKeyEvents.ProtoReflect.Descriptor instead.
 func (*ReadKeyEvents) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{46}
+	return file_frontend_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ReadKeyEvents) GetRoot() []byte {
@@ -4332,7 +4936,7 @@ type KeySpan struct {
 
 func (x *KeySpan) Reset() {
 	*x = KeySpan{}
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4344,7 +4948,7 @@ func (x *KeySpan) String() string {
 func (*KeySpan) ProtoMessage() {}
 
 func (x *KeySpan) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4357,7 +4961,7 @@ func (x *KeySpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySpan.ProtoReflect.Descriptor instead.
 func (*KeySpan) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{47}
+	return file_frontend_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *KeySpan) GetStart() []byte {
@@ -4386,7 +4990,7 @@ type KeyTxn struct {
 
 func (x *KeyTxn) Reset() {
 	*x = KeyTxn{}
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4398,7 +5002,7 @@ func (x *KeyTxn) String() string {
 func (*KeyTxn) ProtoMessage() {}
 
 func (x *KeyTxn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4411,7 +5015,7 @@ func (x *KeyTxn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyTxn.ProtoReflect.Descriptor instead.
 func (*KeyTxn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{48}
+	return file_frontend_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *KeyTxn) GetComparisons() []*KeyComparison {
@@ -4449,7 +5053,7 @@ type KeyComparison struct {
 
 func (x *KeyComparison) Reset() {
 	*x = KeyComparison{}
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4461,7 +5065,7 @@ func (x *KeyComparison) String() string {
 func (*KeyComparison) ProtoMessage() {}
 
 func (x *KeyComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4474,7 +5078,7 @@ func (x *KeyComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyComparison.ProtoReflect.Descriptor instead.
 func (*KeyComparison) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{49}
+	return file_frontend_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *KeyComparison) GetSpan() *KeySpan {
@@ -4539,7 +5143,7 @@ type KeyStep struct {
 
 func (x *KeyStep) Reset() {
 	*x = KeyStep{}
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4551,7 +5155,7 @@ func (x *KeyStep) String() string {
 func (*KeyStep) ProtoMessage() {}
 
 func (x *KeyStep) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4564,7 +5168,7 @@ func (x *KeyStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStep.ProtoReflect.Descriptor instead.
 func (*KeyStep) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{50}
+	return file_frontend_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *KeyStep) GetKind() KeyStep_Kind {
@@ -4706,7 +5310,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4718,7 +5322,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4731,7 +5335,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{51}
+	return file_frontend_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Key) GetKey() []byte {
@@ -4778,7 +5382,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +5394,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +5407,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{52}
+	return file_frontend_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Keys) GetKeys() []*Key {
@@ -4825,7 +5429,7 @@ type KeyResult struct {
 
 func (x *KeyResult) Reset() {
 	*x = KeyResult{}
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4837,7 +5441,7 @@ func (x *KeyResult) String() string {
 func (*KeyResult) ProtoMessage() {}
 
 func (x *KeyResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4850,7 +5454,7 @@ func (x *KeyResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyResult.ProtoReflect.Descriptor instead.
 func (*KeyResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{53}
+	return file_frontend_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *KeyResult) GetRevision() int64 {
@@ -4895,7 +5499,7 @@ type KeyStepResult struct {
 
 func (x *KeyStepResult) Reset() {
 	*x = KeyStepResult{}
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4907,7 +5511,7 @@ func (x *KeyStepResult) String() string {
 func (*KeyStepResult) ProtoMessage() {}
 
 func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4920,7 +5524,7 @@ func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStepResult.ProtoReflect.Descriptor instead.
 func (*KeyStepResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{54}
+	return file_frontend_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *KeyStepResult) GetRevision() int64 {
@@ -4974,7 +5578,7 @@ type KeyStatusRequest struct {
 
 func (x *KeyStatusRequest) Reset() {
 	*x = KeyStatusRequest{}
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4986,7 +5590,7 @@ func (x *KeyStatusRequest) String() string {
 func (*KeyStatusRequest) ProtoMessage() {}
 
 func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4999,7 +5603,7 @@ func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatusRequest.ProtoReflect.Descriptor instead.
 func (*KeyStatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{55}
+	return file_frontend_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *KeyStatusRequest) GetRoot() []byte {
@@ -5029,7 +5633,7 @@ type KeyStatus struct {
 
 func (x *KeyStatus) Reset() {
 	*x = KeyStatus{}
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5041,7 +5645,7 @@ func (x *KeyStatus) String() string {
 func (*KeyStatus) ProtoMessage() {}
 
 func (x *KeyStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5054,7 +5658,7 @@ func (x *KeyStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatus.ProtoReflect.Descriptor instead.
 func (*KeyStatus) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{56}
+	return file_frontend_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *KeyStatus) GetRevision() int64 {
@@ -5150,7 +5754,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5162,7 +5766,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5175,7 +5779,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{57}
+	return file_frontend_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -5199,7 +5803,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5211,7 +5815,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5224,7 +5828,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{58}
+	return file_frontend_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Fault) GetText() string {
@@ -5272,7 +5876,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5284,7 +5888,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5297,7 +5901,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{59}
+	return file_frontend_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -5324,7 +5928,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5336,7 +5940,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5349,7 +5953,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{60}
+	return file_frontend_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -5380,7 +5984,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5392,7 +5996,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5405,7 +6009,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{61}
+	return file_frontend_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -5480,7 +6084,7 @@ type Op struct {
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5492,7 +6096,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5505,7 +6109,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{62}
+	return file_frontend_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Op) GetKind() int32 {
@@ -5674,7 +6278,7 @@ type Revisions struct {
 
 func (x *Revisions) Reset() {
 	*x = Revisions{}
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5686,7 +6290,7 @@ func (x *Revisions) String() string {
 func (*Revisions) ProtoMessage() {}
 
 func (x *Revisions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5699,7 +6303,7 @@ func (x *Revisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revisions.ProtoReflect.Descriptor instead.
 func (*Revisions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{63}
+	return file_frontend_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Revisions) GetCreated() int64 {
@@ -5735,7 +6339,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5747,7 +6351,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5760,7 +6364,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{64}
+	return file_frontend_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -5805,7 +6409,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5817,7 +6421,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5830,7 +6434,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{65}
+	return file_frontend_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -5895,7 +6499,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5907,7 +6511,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5920,7 +6524,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{66}
+	return file_frontend_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Result) GetPath() []byte {
@@ -6019,7 +6623,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6031,7 +6635,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6044,7 +6648,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{67}
+	return file_frontend_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Warning) GetValidator() []byte {
@@ -6088,7 +6692,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[68]
+	mi := &file_frontend_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6100,7 +6704,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[68]
+	mi := &file_frontend_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6113,7 +6717,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{68}
+	return file_frontend_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -6165,7 +6769,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6177,7 +6781,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6190,7 +6794,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{69}
+	return file_frontend_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -6249,7 +6853,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6261,7 +6865,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6274,7 +6878,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{70}
+	return file_frontend_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -6330,7 +6934,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6342,7 +6946,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6355,7 +6959,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{71}
+	return file_frontend_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Event) GetKind() int32 {
@@ -6398,7 +7002,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6410,7 +7014,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6423,7 +7027,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{72}
+	return file_frontend_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -6516,7 +7120,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[73]
+	mi := &file_frontend_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6528,7 +7132,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[73]
+	mi := &file_frontend_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6541,7 +7145,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{73}
+	return file_frontend_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -6590,7 +7194,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[74]
+	mi := &file_frontend_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6602,7 +7206,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[74]
+	mi := &file_frontend_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6615,7 +7219,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{74}
+	return file_frontend_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -6649,7 +7253,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[75]
+	mi := &file_frontend_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6661,7 +7265,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[75]
+	mi := &file_frontend_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6674,7 +7278,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{75}
+	return file_frontend_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Change) GetKind() int32 {
@@ -6753,7 +7357,7 @@ type Counted struct {
 
 func (x *Counted) Reset() {
 	*x = Counted{}
-	mi := &file_frontend_proto_msgTypes[76]
+	mi := &file_frontend_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6765,7 +7369,7 @@ func (x *Counted) String() string {
 func (*Counted) ProtoMessage() {}
 
 func (x *Counted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[76]
+	mi := &file_frontend_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6778,7 +7382,7 @@ func (x *Counted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counted.ProtoReflect.Descriptor instead.
 func (*Counted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{76}
+	return file_frontend_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Counted) GetRevision() int64 {
@@ -6825,7 +7429,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[77]
+	mi := &file_frontend_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6837,7 +7441,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[77]
+	mi := &file_frontend_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6850,7 +7454,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{77}
+	return file_frontend_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Previous) GetData() []byte {
@@ -6896,7 +7500,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[78]
+	mi := &file_frontend_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6908,7 +7512,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[78]
+	mi := &file_frontend_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6921,7 +7525,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{78}
+	return file_frontend_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Status) GetNodeId() string {
@@ -7118,7 +7722,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[79]
+	mi := &file_frontend_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7130,7 +7734,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[79]
+	mi := &file_frontend_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7143,7 +7747,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{79}
+	return file_frontend_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Member) GetId() string {
@@ -7241,7 +7845,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"maintained\x18) \x01(\v2\x1d.grove.frontend.v1.MaintainedH\x00R\n" +
 	"maintainedB\x06\n" +
-	"\x04body\"\xee\x02\n" +
+	"\x04body\"\x99\x04\n" +
 	"\bMaintain\x12.\n" +
 	"\x02do\x18\x01 \x01(\x0e2\x1e.grove.frontend.v1.Maintain.DoR\x02do\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\fR\x06member\x127\n" +
@@ -7249,7 +7853,9 @@ const file_frontend_proto_rawDesc = "" +
 	"\x04root\x18\x04 \x01(\fR\x04root\x120\n" +
 	"\x05reads\x18\x05 \x03(\v2\x1a.grove.frontend.v1.KeyReadR\x05reads\x12\x14\n" +
 	"\x05known\x18\x06 \x01(\x04R\x05known\x12\x10\n" +
-	"\x03add\x18\a \x01(\bR\x03add\"s\n" +
+	"\x03add\x18\a \x01(\bR\x03add\x12:\n" +
+	"\x04next\x18\b \x01(\v2&.grove.frontend.v1.SubscriptionRequestR\x04next\x12@\n" +
+	"\acommand\x18\t \x01(\v2&.grove.frontend.v1.SubscriptionCommandR\acommand\"\x9f\x01\n" +
 	"\x02Do\x12\v\n" +
 	"\aMEASURE\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -7259,12 +7865,14 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"CHECK_KEYS\x10\x04\x12\x11\n" +
 	"\rAWAIT_STREAMS\x10\x05\x12\r\n" +
-	"\tSTREAM_OF\x10\x06\"t\n" +
+	"\tSTREAM_OF\x10\x06\x12\x10\n" +
+	"\fNEXT_CHANGES\x10\a\x12\x18\n" +
+	"\x14MANAGE_SUBSCRIPTIONS\x10\b\"t\n" +
 	"\aKeyRead\x12.\n" +
 	"\x04span\x18\x01 \x01(\v2\x1a.grove.frontend.v1.KeySpanR\x04span\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x1d\n" +
 	"\n" +
-	"count_only\x18\x03 \x01(\bR\tcountOnly\"\xed\x02\n" +
+	"count_only\x18\x03 \x01(\bR\tcountOnly\"\xed\x03\n" +
 	"\n" +
 	"Maintained\x127\n" +
 	"\bmeasures\x18\x01 \x01(\v2\x1b.grove.frontend.v1.MeasuresR\bmeasures\x12K\n" +
@@ -7272,10 +7880,71 @@ const file_frontend_proto_rawDesc = "" +
 	"lease_ttls\x18\x02 \x03(\v2,.grove.frontend.v1.Maintained.LeaseTtlsEntryR\tleaseTtls\x12\x1b\n" +
 	"\tkey_users\x18\x03 \x03(\fR\bkeyUsers\x12;\n" +
 	"\astreams\x18\x04 \x01(\v2!.grove.frontend.v1.AccountStreamsR\astreams\x12A\n" +
-	"\flogin_stream\x18\x05 \x01(\v2\x1e.grove.frontend.v1.LoginStreamR\vloginStream\x1a<\n" +
+	"\flogin_stream\x18\x05 \x01(\v2\x1e.grove.frontend.v1.LoginStreamR\vloginStream\x127\n" +
+	"\x04page\x18\x06 \x01(\v2#.grove.frontend.v1.SubscriptionPageR\x04page\x12E\n" +
+	"\rsubscriptions\x18\a \x03(\v2\x1f.grove.frontend.v1.SubscriptionR\rsubscriptions\x1a<\n" +
 	"\x0eLeaseTtlsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xac\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"4\n" +
+	"\bPosition\x12\x12\n" +
+	"\x04zxid\x18\x01 \x01(\x03R\x04zxid\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x03R\x05index\"\xf5\x02\n" +
+	"\x13SubscriptionRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\fR\x04name\x12\x14\n" +
+	"\x05paths\x18\x02 \x03(\fR\x05paths\x12\x12\n" +
+	"\x04pool\x18\x03 \x01(\bR\x04pool\x12\x10\n" +
+	"\x03ack\x18\x04 \x01(\fR\x03ack\x12;\n" +
+	"\n" +
+	"unfinished\x18\x05 \x01(\v2\x1b.grove.frontend.v1.PositionR\n" +
+	"unfinished\x12\x18\n" +
+	"\aworking\x18\x06 \x01(\bR\aworking\x12\x14\n" +
+	"\x05batch\x18\a \x01(\bR\x05batch\x12 \n" +
+	"\vundelivered\x18\b \x01(\bR\vundelivered\x12\x10\n" +
+	"\x03max\x18\t \x01(\x03R\x03max\x12\x1b\n" +
+	"\tmax_bytes\x18\n" +
+	" \x01(\x03R\bmaxBytes\x12\x1d\n" +
+	"\n" +
+	"wait_nanos\x18\v \x01(\x03R\twaitNanos\x121\n" +
+	"\x05start\x18\f \x01(\v2\x1b.grove.frontend.v1.PositionR\x05start\"\x89\x01\n" +
+	"\x10SubscriptionPage\x12\x10\n" +
+	"\x03ack\x18\x01 \x01(\fR\x03ack\x12\x10\n" +
+	"\x03gap\x18\x02 \x01(\bR\x03gap\x125\n" +
+	"\achanges\x18\x03 \x03(\v2\x1b.grove.frontend.v1.DeliveryR\achanges\x12\x1a\n" +
+	"\boutdated\x18\x04 \x01(\bR\boutdated\"\x9b\x01\n" +
+	"\bDelivery\x121\n" +
+	"\x06change\x18\x01 \x01(\v2\x19.grove.frontend.v1.ChangeR\x06change\x12\x12\n" +
+	"\x04zxid\x18\x02 \x01(\x03R\x04zxid\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x03R\x05index\x12\x12\n" +
+	"\x04time\x18\x04 \x01(\x03R\x04time\x12\x1e\n" +
+	"\n" +
+	"deliveries\x18\x05 \x01(\x03R\n" +
+	"deliveries\"\x83\x01\n" +
+	"\x13SubscriptionCommand\x12\x0e\n" +
+	"\x02do\x18\x01 \x01(\fR\x02do\x12\x10\n" +
+	"\x03all\x18\x02 \x01(\bR\x03all\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\fR\x04name\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\x03R\x02id\x12\x12\n" +
+	"\x04zxid\x18\x05 \x01(\x03R\x04zxid\x12\x12\n" +
+	"\x04time\x18\x06 \x01(\x03R\x04time\"\x8d\x03\n" +
+	"\fSubscription\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x03R\x02id\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\fR\aaccount\x12\x14\n" +
+	"\x05limit\x18\x03 \x03(\fR\x05limit\x12\x1a\n" +
+	"\bfrontend\x18\x04 \x01(\fR\bfrontend\x12\x12\n" +
+	"\x04name\x18\x05 \x01(\fR\x04name\x12\x14\n" +
+	"\x05paths\x18\x06 \x03(\fR\x05paths\x12\x12\n" +
+	"\x04pool\x18\a \x01(\bR\x04pool\x123\n" +
+	"\x06offset\x18\b \x01(\v2\x1b.grove.frontend.v1.PositionR\x06offset\x12\x18\n" +
+	"\apending\x18\t \x01(\x03R\apending\x12\x18\n" +
+	"\aunacked\x18\n" +
+	" \x01(\x03R\aunacked\x12\x1e\n" +
+	"\n" +
+	"deliveries\x18\v \x01(\x03R\n" +
+	"deliveries\x12\x1f\n" +
+	"\voldest_path\x18\f \x01(\fR\n" +
+	"oldestPath\x12#\n" +
+	"\rlast_delivery\x18\r \x01(\x03R\flastDelivery\x12\x14\n" +
+	"\x05state\x18\x0e \x01(\fR\x05state\"\xac\x01\n" +
 	"\x0eAccountStreams\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x12\n" +
 	"\x04zxid\x18\x02 \x01(\x03R\x04zxid\x124\n" +
@@ -7906,7 +8575,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 82)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),                 // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),             // 1: grove.frontend.v1.CreateMode
@@ -7934,203 +8603,218 @@ var file_frontend_proto_goTypes = []any{
 	(*Maintain)(nil),            // 23: grove.frontend.v1.Maintain
 	(*KeyRead)(nil),             // 24: grove.frontend.v1.KeyRead
 	(*Maintained)(nil),          // 25: grove.frontend.v1.Maintained
-	(*AccountStreams)(nil),      // 26: grove.frontend.v1.AccountStreams
-	(*AccountStream)(nil),       // 27: grove.frontend.v1.AccountStream
-	(*FormerSpace)(nil),         // 28: grove.frontend.v1.FormerSpace
-	(*LoginStream)(nil),         // 29: grove.frontend.v1.LoginStream
-	(*Measures)(nil),            // 30: grove.frontend.v1.Measures
-	(*PeerMeasures)(nil),        // 31: grove.frontend.v1.PeerMeasures
-	(*Histogram)(nil),           // 32: grove.frontend.v1.Histogram
-	(*Open)(nil),                // 33: grove.frontend.v1.Open
-	(*Opened)(nil),              // 34: grove.frontend.v1.Opened
-	(*Submit)(nil),              // 35: grove.frontend.v1.Submit
-	(*Messages)(nil),            // 36: grove.frontend.v1.Messages
-	(*Follow)(nil),              // 37: grove.frontend.v1.Follow
-	(*Reader)(nil),              // 38: grove.frontend.v1.Reader
-	(*Followed)(nil),            // 39: grove.frontend.v1.Followed
-	(*Transactions)(nil),        // 40: grove.frontend.v1.Transactions
-	(*Snapshot)(nil),            // 41: grove.frontend.v1.Snapshot
-	(*Snapshotted)(nil),         // 42: grove.frontend.v1.Snapshotted
-	(*Changes)(nil),             // 43: grove.frontend.v1.Changes
-	(*StatusRequest)(nil),       // 44: grove.frontend.v1.StatusRequest
-	(*Close)(nil),               // 45: grove.frontend.v1.Close
-	(*Credit)(nil),              // 46: grove.frontend.v1.Credit
-	(*Ready)(nil),               // 47: grove.frontend.v1.Ready
-	(*TooLarge)(nil),            // 48: grove.frontend.v1.TooLarge
-	(*LogIn)(nil),               // 49: grove.frontend.v1.LogIn
-	(*LoggedIn)(nil),            // 50: grove.frontend.v1.LoggedIn
-	(*AwaitRights)(nil),         // 51: grove.frontend.v1.AwaitRights
-	(*Rights)(nil),              // 52: grove.frontend.v1.Rights
-	(*KeyPerm)(nil),             // 53: grove.frontend.v1.KeyPerm
-	(*SubtreePerm)(nil),         // 54: grove.frontend.v1.SubtreePerm
-	(*Sync)(nil),                // 55: grove.frontend.v1.Sync
-	(*ReadKeys)(nil),            // 56: grove.frontend.v1.ReadKeys
-	(*KeyRequest)(nil),          // 57: grove.frontend.v1.KeyRequest
-	(*ReadKeyEvents)(nil),       // 58: grove.frontend.v1.ReadKeyEvents
-	(*KeySpan)(nil),             // 59: grove.frontend.v1.KeySpan
-	(*KeyTxn)(nil),              // 60: grove.frontend.v1.KeyTxn
-	(*KeyComparison)(nil),       // 61: grove.frontend.v1.KeyComparison
-	(*KeyStep)(nil),             // 62: grove.frontend.v1.KeyStep
-	(*Key)(nil),                 // 63: grove.frontend.v1.Key
-	(*Keys)(nil),                // 64: grove.frontend.v1.Keys
-	(*KeyResult)(nil),           // 65: grove.frontend.v1.KeyResult
-	(*KeyStepResult)(nil),       // 66: grove.frontend.v1.KeyStepResult
-	(*KeyStatusRequest)(nil),    // 67: grove.frontend.v1.KeyStatusRequest
-	(*KeyStatus)(nil),           // 68: grove.frontend.v1.KeyStatus
-	(*Ended)(nil),               // 69: grove.frontend.v1.Ended
-	(*Fault)(nil),               // 70: grove.frontend.v1.Fault
-	(*Identity)(nil),            // 71: grove.frontend.v1.Identity
-	(*ACL)(nil),                 // 72: grove.frontend.v1.ACL
-	(*Watches)(nil),             // 73: grove.frontend.v1.Watches
-	(*Op)(nil),                  // 74: grove.frontend.v1.Op
-	(*Revisions)(nil),           // 75: grove.frontend.v1.Revisions
-	(*Reshape)(nil),             // 76: grove.frontend.v1.Reshape
-	(*Message)(nil),             // 77: grove.frontend.v1.Message
-	(*Result)(nil),              // 78: grove.frontend.v1.Result
-	(*Warning)(nil),             // 79: grove.frontend.v1.Warning
-	(*Attributes)(nil),          // 80: grove.frontend.v1.Attributes
-	(*Refusal)(nil),             // 81: grove.frontend.v1.Refusal
-	(*OpResult)(nil),            // 82: grove.frontend.v1.OpResult
-	(*Event)(nil),               // 83: grove.frontend.v1.Event
-	(*Stat)(nil),                // 84: grove.frontend.v1.Stat
-	(*Transaction)(nil),         // 85: grove.frontend.v1.Transaction
-	(*Writer)(nil),              // 86: grove.frontend.v1.Writer
-	(*Change)(nil),              // 87: grove.frontend.v1.Change
-	(*Counted)(nil),             // 88: grove.frontend.v1.Counted
-	(*Previous)(nil),            // 89: grove.frontend.v1.Previous
-	(*Status)(nil),              // 90: grove.frontend.v1.Status
-	(*Member)(nil),              // 91: grove.frontend.v1.Member
-	nil,                         // 92: grove.frontend.v1.Metric.LabelsEntry
-	nil,                         // 93: grove.frontend.v1.Maintained.LeaseTtlsEntry
+	(*Position)(nil),            // 26: grove.frontend.v1.Position
+	(*SubscriptionRequest)(nil), // 27: grove.frontend.v1.SubscriptionRequest
+	(*SubscriptionPage)(nil),    // 28: grove.frontend.v1.SubscriptionPage
+	(*Delivery)(nil),            // 29: grove.frontend.v1.Delivery
+	(*SubscriptionCommand)(nil), // 30: grove.frontend.v1.SubscriptionCommand
+	(*Subscription)(nil),        // 31: grove.frontend.v1.Subscription
+	(*AccountStreams)(nil),      // 32: grove.frontend.v1.AccountStreams
+	(*AccountStream)(nil),       // 33: grove.frontend.v1.AccountStream
+	(*FormerSpace)(nil),         // 34: grove.frontend.v1.FormerSpace
+	(*LoginStream)(nil),         // 35: grove.frontend.v1.LoginStream
+	(*Measures)(nil),            // 36: grove.frontend.v1.Measures
+	(*PeerMeasures)(nil),        // 37: grove.frontend.v1.PeerMeasures
+	(*Histogram)(nil),           // 38: grove.frontend.v1.Histogram
+	(*Open)(nil),                // 39: grove.frontend.v1.Open
+	(*Opened)(nil),              // 40: grove.frontend.v1.Opened
+	(*Submit)(nil),              // 41: grove.frontend.v1.Submit
+	(*Messages)(nil),            // 42: grove.frontend.v1.Messages
+	(*Follow)(nil),              // 43: grove.frontend.v1.Follow
+	(*Reader)(nil),              // 44: grove.frontend.v1.Reader
+	(*Followed)(nil),            // 45: grove.frontend.v1.Followed
+	(*Transactions)(nil),        // 46: grove.frontend.v1.Transactions
+	(*Snapshot)(nil),            // 47: grove.frontend.v1.Snapshot
+	(*Snapshotted)(nil),         // 48: grove.frontend.v1.Snapshotted
+	(*Changes)(nil),             // 49: grove.frontend.v1.Changes
+	(*StatusRequest)(nil),       // 50: grove.frontend.v1.StatusRequest
+	(*Close)(nil),               // 51: grove.frontend.v1.Close
+	(*Credit)(nil),              // 52: grove.frontend.v1.Credit
+	(*Ready)(nil),               // 53: grove.frontend.v1.Ready
+	(*TooLarge)(nil),            // 54: grove.frontend.v1.TooLarge
+	(*LogIn)(nil),               // 55: grove.frontend.v1.LogIn
+	(*LoggedIn)(nil),            // 56: grove.frontend.v1.LoggedIn
+	(*AwaitRights)(nil),         // 57: grove.frontend.v1.AwaitRights
+	(*Rights)(nil),              // 58: grove.frontend.v1.Rights
+	(*KeyPerm)(nil),             // 59: grove.frontend.v1.KeyPerm
+	(*SubtreePerm)(nil),         // 60: grove.frontend.v1.SubtreePerm
+	(*Sync)(nil),                // 61: grove.frontend.v1.Sync
+	(*ReadKeys)(nil),            // 62: grove.frontend.v1.ReadKeys
+	(*KeyRequest)(nil),          // 63: grove.frontend.v1.KeyRequest
+	(*ReadKeyEvents)(nil),       // 64: grove.frontend.v1.ReadKeyEvents
+	(*KeySpan)(nil),             // 65: grove.frontend.v1.KeySpan
+	(*KeyTxn)(nil),              // 66: grove.frontend.v1.KeyTxn
+	(*KeyComparison)(nil),       // 67: grove.frontend.v1.KeyComparison
+	(*KeyStep)(nil),             // 68: grove.frontend.v1.KeyStep
+	(*Key)(nil),                 // 69: grove.frontend.v1.Key
+	(*Keys)(nil),                // 70: grove.frontend.v1.Keys
+	(*KeyResult)(nil),           // 71: grove.frontend.v1.KeyResult
+	(*KeyStepResult)(nil),       // 72: grove.frontend.v1.KeyStepResult
+	(*KeyStatusRequest)(nil),    // 73: grove.frontend.v1.KeyStatusRequest
+	(*KeyStatus)(nil),           // 74: grove.frontend.v1.KeyStatus
+	(*Ended)(nil),               // 75: grove.frontend.v1.Ended
+	(*Fault)(nil),               // 76: grove.frontend.v1.Fault
+	(*Identity)(nil),            // 77: grove.frontend.v1.Identity
+	(*ACL)(nil),                 // 78: grove.frontend.v1.ACL
+	(*Watches)(nil),             // 79: grove.frontend.v1.Watches
+	(*Op)(nil),                  // 80: grove.frontend.v1.Op
+	(*Revisions)(nil),           // 81: grove.frontend.v1.Revisions
+	(*Reshape)(nil),             // 82: grove.frontend.v1.Reshape
+	(*Message)(nil),             // 83: grove.frontend.v1.Message
+	(*Result)(nil),              // 84: grove.frontend.v1.Result
+	(*Warning)(nil),             // 85: grove.frontend.v1.Warning
+	(*Attributes)(nil),          // 86: grove.frontend.v1.Attributes
+	(*Refusal)(nil),             // 87: grove.frontend.v1.Refusal
+	(*OpResult)(nil),            // 88: grove.frontend.v1.OpResult
+	(*Event)(nil),               // 89: grove.frontend.v1.Event
+	(*Stat)(nil),                // 90: grove.frontend.v1.Stat
+	(*Transaction)(nil),         // 91: grove.frontend.v1.Transaction
+	(*Writer)(nil),              // 92: grove.frontend.v1.Writer
+	(*Change)(nil),              // 93: grove.frontend.v1.Change
+	(*Counted)(nil),             // 94: grove.frontend.v1.Counted
+	(*Previous)(nil),            // 95: grove.frontend.v1.Previous
+	(*Status)(nil),              // 96: grove.frontend.v1.Status
+	(*Member)(nil),              // 97: grove.frontend.v1.Member
+	nil,                         // 98: grove.frontend.v1.Metric.LabelsEntry
+	nil,                         // 99: grove.frontend.v1.Maintained.LeaseTtlsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	20,  // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	92,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
-	33,  // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
-	35,  // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
-	37,  // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
-	44,  // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
-	45,  // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
-	47,  // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
-	46,  // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
-	34,  // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
-	36,  // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
-	39,  // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
-	40,  // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	90,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	69,  // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
-	41,  // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
-	42,  // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
-	43,  // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
-	48,  // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
-	49,  // 19: grove.frontend.v1.Frame.log_in:type_name -> grove.frontend.v1.LogIn
-	50,  // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
-	51,  // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
-	52,  // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
-	56,  // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
-	58,  // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
-	67,  // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
-	55,  // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
-	64,  // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
-	65,  // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
-	68,  // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
-	57,  // 30: grove.frontend.v1.Frame.key_request:type_name -> grove.frontend.v1.KeyRequest
+	98,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	39,  // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
+	41,  // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
+	43,  // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
+	50,  // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
+	51,  // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
+	53,  // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
+	52,  // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
+	40,  // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
+	42,  // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
+	45,  // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
+	46,  // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
+	96,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	75,  // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	47,  // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
+	48,  // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
+	49,  // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
+	54,  // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
+	55,  // 19: grove.frontend.v1.Frame.log_in:type_name -> grove.frontend.v1.LogIn
+	56,  // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
+	57,  // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
+	58,  // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
+	62,  // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
+	64,  // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
+	73,  // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
+	61,  // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
+	70,  // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
+	71,  // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
+	74,  // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
+	63,  // 30: grove.frontend.v1.Frame.key_request:type_name -> grove.frontend.v1.KeyRequest
 	23,  // 31: grove.frontend.v1.Frame.maintain:type_name -> grove.frontend.v1.Maintain
 	25,  // 32: grove.frontend.v1.Frame.maintained:type_name -> grove.frontend.v1.Maintained
 	8,   // 33: grove.frontend.v1.Maintain.do:type_name -> grove.frontend.v1.Maintain.Do
-	71,  // 34: grove.frontend.v1.Maintain.operator:type_name -> grove.frontend.v1.Identity
+	77,  // 34: grove.frontend.v1.Maintain.operator:type_name -> grove.frontend.v1.Identity
 	24,  // 35: grove.frontend.v1.Maintain.reads:type_name -> grove.frontend.v1.KeyRead
-	59,  // 36: grove.frontend.v1.KeyRead.span:type_name -> grove.frontend.v1.KeySpan
-	30,  // 37: grove.frontend.v1.Maintained.measures:type_name -> grove.frontend.v1.Measures
-	93,  // 38: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
-	26,  // 39: grove.frontend.v1.Maintained.streams:type_name -> grove.frontend.v1.AccountStreams
-	29,  // 40: grove.frontend.v1.Maintained.login_stream:type_name -> grove.frontend.v1.LoginStream
-	27,  // 41: grove.frontend.v1.AccountStreams.list:type_name -> grove.frontend.v1.AccountStream
-	28,  // 42: grove.frontend.v1.AccountStreams.former:type_name -> grove.frontend.v1.FormerSpace
-	71,  // 43: grove.frontend.v1.AccountStream.reader:type_name -> grove.frontend.v1.Identity
-	32,  // 44: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
-	32,  // 45: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
-	31,  // 46: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
-	32,  // 47: grove.frontend.v1.PeerMeasures.round_trips:type_name -> grove.frontend.v1.Histogram
-	71,  // 48: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	74,  // 49: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	77,  // 50: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	38,  // 51: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
-	71,  // 52: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	85,  // 53: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	38,  // 54: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	87,  // 55: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	71,  // 56: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
-	71,  // 57: grove.frontend.v1.LogIn.link:type_name -> grove.frontend.v1.Identity
-	71,  // 58: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
-	71,  // 59: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
-	54,  // 60: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
-	53,  // 61: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
-	60,  // 62: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
-	71,  // 63: grove.frontend.v1.KeyRequest.identities:type_name -> grove.frontend.v1.Identity
-	62,  // 64: grove.frontend.v1.KeyRequest.get:type_name -> grove.frontend.v1.KeyStep
-	59,  // 65: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
-	61,  // 66: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
-	62,  // 67: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
-	62,  // 68: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
-	59,  // 69: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
-	7,   // 70: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
-	9,   // 71: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
-	10,  // 72: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
-	59,  // 73: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
-	60,  // 74: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
-	7,   // 75: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
-	75,  // 76: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
-	63,  // 77: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
-	63,  // 78: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
-	66,  // 79: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
-	63,  // 80: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
-	65,  // 81: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
-	84,  // 82: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
-	72,  // 83: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
-	70,  // 84: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	11,  // 85: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	71,  // 86: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	72,  // 87: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	73,  // 88: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	74,  // 89: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	71,  // 90: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	76,  // 91: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	75,  // 92: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
-	60,  // 93: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
-	78,  // 94: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	83,  // 95: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	84,  // 96: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	72,  // 97: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	82,  // 98: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	71,  // 99: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	81,  // 100: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	80,  // 101: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	65,  // 102: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
-	79,  // 103: grove.frontend.v1.Result.warnings:type_name -> grove.frontend.v1.Warning
-	84,  // 104: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	87,  // 105: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	86,  // 106: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	89,  // 107: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	88,  // 108: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
-	75,  // 109: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
-	75,  // 110: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
-	91,  // 111: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	12,  // 112: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	14,  // 113: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	21,  // 114: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	16,  // 115: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	18,  // 116: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	13,  // 117: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	15,  // 118: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	21,  // 119: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	17,  // 120: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	19,  // 121: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	117, // [117:122] is the sub-list for method output_type
-	112, // [112:117] is the sub-list for method input_type
-	112, // [112:112] is the sub-list for extension type_name
-	112, // [112:112] is the sub-list for extension extendee
-	0,   // [0:112] is the sub-list for field type_name
+	27,  // 36: grove.frontend.v1.Maintain.next:type_name -> grove.frontend.v1.SubscriptionRequest
+	30,  // 37: grove.frontend.v1.Maintain.command:type_name -> grove.frontend.v1.SubscriptionCommand
+	65,  // 38: grove.frontend.v1.KeyRead.span:type_name -> grove.frontend.v1.KeySpan
+	36,  // 39: grove.frontend.v1.Maintained.measures:type_name -> grove.frontend.v1.Measures
+	99,  // 40: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
+	32,  // 41: grove.frontend.v1.Maintained.streams:type_name -> grove.frontend.v1.AccountStreams
+	35,  // 42: grove.frontend.v1.Maintained.login_stream:type_name -> grove.frontend.v1.LoginStream
+	28,  // 43: grove.frontend.v1.Maintained.page:type_name -> grove.frontend.v1.SubscriptionPage
+	31,  // 44: grove.frontend.v1.Maintained.subscriptions:type_name -> grove.frontend.v1.Subscription
+	26,  // 45: grove.frontend.v1.SubscriptionRequest.unfinished:type_name -> grove.frontend.v1.Position
+	26,  // 46: grove.frontend.v1.SubscriptionRequest.start:type_name -> grove.frontend.v1.Position
+	29,  // 47: grove.frontend.v1.SubscriptionPage.changes:type_name -> grove.frontend.v1.Delivery
+	93,  // 48: grove.frontend.v1.Delivery.change:type_name -> grove.frontend.v1.Change
+	26,  // 49: grove.frontend.v1.Subscription.offset:type_name -> grove.frontend.v1.Position
+	33,  // 50: grove.frontend.v1.AccountStreams.list:type_name -> grove.frontend.v1.AccountStream
+	34,  // 51: grove.frontend.v1.AccountStreams.former:type_name -> grove.frontend.v1.FormerSpace
+	77,  // 52: grove.frontend.v1.AccountStream.reader:type_name -> grove.frontend.v1.Identity
+	38,  // 53: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
+	38,  // 54: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
+	37,  // 55: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
+	38,  // 56: grove.frontend.v1.PeerMeasures.round_trips:type_name -> grove.frontend.v1.Histogram
+	77,  // 57: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	80,  // 58: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	83,  // 59: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	44,  // 60: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
+	77,  // 61: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	91,  // 62: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	44,  // 63: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
+	93,  // 64: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	77,  // 65: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
+	77,  // 66: grove.frontend.v1.LogIn.link:type_name -> grove.frontend.v1.Identity
+	77,  // 67: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
+	77,  // 68: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
+	60,  // 69: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
+	59,  // 70: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
+	66,  // 71: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
+	77,  // 72: grove.frontend.v1.KeyRequest.identities:type_name -> grove.frontend.v1.Identity
+	68,  // 73: grove.frontend.v1.KeyRequest.get:type_name -> grove.frontend.v1.KeyStep
+	65,  // 74: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
+	67,  // 75: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
+	68,  // 76: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
+	68,  // 77: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
+	65,  // 78: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
+	7,   // 79: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
+	9,   // 80: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
+	10,  // 81: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
+	65,  // 82: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
+	66,  // 83: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
+	7,   // 84: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
+	81,  // 85: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
+	69,  // 86: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
+	69,  // 87: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
+	72,  // 88: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
+	69,  // 89: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
+	71,  // 90: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
+	90,  // 91: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
+	78,  // 92: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
+	76,  // 93: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	11,  // 94: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	77,  // 95: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	78,  // 96: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	79,  // 97: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	80,  // 98: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	77,  // 99: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	82,  // 100: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	81,  // 101: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
+	66,  // 102: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
+	84,  // 103: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	89,  // 104: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	90,  // 105: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	78,  // 106: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	88,  // 107: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	77,  // 108: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	87,  // 109: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	86,  // 110: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	71,  // 111: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
+	85,  // 112: grove.frontend.v1.Result.warnings:type_name -> grove.frontend.v1.Warning
+	90,  // 113: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	93,  // 114: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	92,  // 115: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	95,  // 116: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	94,  // 117: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	81,  // 118: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	81,  // 119: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	97,  // 120: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	12,  // 121: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	14,  // 122: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	21,  // 123: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	16,  // 124: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	18,  // 125: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	13,  // 126: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	15,  // 127: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	21,  // 128: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	17,  // 129: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	19,  // 130: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	126, // [126:131] is the sub-list for method output_type
+	121, // [121:126] is the sub-list for method input_type
+	121, // [121:121] is the sub-list for extension type_name
+	121, // [121:121] is the sub-list for extension extendee
+	0,   // [0:121] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -8171,26 +8855,26 @@ func file_frontend_proto_init() {
 		(*Frame_Maintain)(nil),
 		(*Frame_Maintained)(nil),
 	}
-	file_frontend_proto_msgTypes[25].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[32].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[49].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[50].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[51].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[31].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[38].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[55].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[56].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[58].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[57].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[62].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[66].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[70].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[75].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[77].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[78].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[64].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[68].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[72].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[76].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[81].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[83].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[84].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   82,
+			NumMessages:   88,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

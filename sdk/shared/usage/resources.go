@@ -27,6 +27,8 @@ const (
 	Accounts   Resource = "accounts" // of a group of users, such as etcd/*
 	Roles      Resource = "roles"    // of such a group, or of a space
 
+	Subscriptions Resource = "subscriptions" // of a user, in the cluster
+
 	// of a user, at one member, and a part of its Sessions
 	ConnectedSessions Resource = "connected_sessions"
 

@@ -17,7 +17,7 @@ var replicated = []string{
 	"sdk", "core/feed", "core/state/history", "core/state/feature", "core/admit/footprint", "core/state/fsm",
 	"core/session/holdings", "core/base/bulk", "core/limits/storage",
 	"core/session/sessiontable", "core/auth/accounts", "core/keys", "core/backup/leap", "core/base/varint",
-	"core/replica/batch", "core/state/roster", "core/state/tree", "core/state/txn", "core/auth/public",
+	"core/replica/batch", "core/state/roster", "core/state/tree", "core/state/txn", "core/auth/public", "core/state/subscriptions",
 }
 
 // harmless lists what these packages may use of the impure ones: none of it reads a clock or touches the network.

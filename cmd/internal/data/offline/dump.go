@@ -141,6 +141,8 @@ func words(record []byte) string {
 		said += fmt.Sprintf(" %s for clients at %s", t.Origin, t.Clients)
 	case txn.Access:
 		said += ": a change of the accounts, roles, tokens or spaces"
+	case txn.Subscribe:
+		said += ": a change of a subscription"
 	case txn.Claim, txn.Admit:
 		said += fmt.Sprintf(" session %#x, epoch %d, for its user", t.Session, t.Epoch)
 	case txn.Reserve:

@@ -8,7 +8,7 @@ import (
 )
 
 // clusterEntries are the entries of a data directory that a successor must not inherit.
-var clusterEntries = []string{"wal", "snapshots", "changes", "revisions", "nats", "cluster.id"}
+var clusterEntries = []string{"wal", "snapshots", "changes", "revisions", "unread", "nats", "cluster.id"}
 
 // backupRecords are the files by which the successor notices that the backups of the old cluster have not resumed.
 var backupRecords = []string{"last-backup", "continuous-backups"}
