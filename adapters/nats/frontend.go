@@ -27,6 +27,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/adapters/nats/internal/store"
+	"github.com/grove-coordination/grove/adapters/nats/internal/subscriptions"
 	"github.com/grove-coordination/grove/adapters/nats/internal/token"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/adapters/nats/internal/views"
@@ -62,6 +63,7 @@ type Frontend struct {
 
 	embeddedLog *slog.Logger // see Embed; nil if the adapter has a process of its own
 
+	openRequests    subscriptions.Limits
 	consumerMonitor consumers.Monitor
 	views           atomic.Pointer[views.Views] // of the last embedded server; nil before the first
 
@@ -258,6 +260,11 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		return err
 	}
 	defer stopSnapshots()
+	stopSubscriptions, err := f.startSubscriptions(ctx, b)
+	if err != nil {
+		return err
+	}
+	defer stopSubscriptions()
 	stopFindings, err := f.startFindings(ctx, b)
 	if err != nil {
 		return err

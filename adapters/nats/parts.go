@@ -18,6 +18,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/rights"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
+	"github.com/grove-coordination/grove/adapters/nats/internal/subscriptions"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/adapters/nats/internal/views"
 	"github.com/grove-coordination/grove/sdk"
@@ -38,6 +39,9 @@ func (f *Frontend) serverConfig() embedded.Config {
 	c := f.settings.embeddedConfig()
 	c.Access, c.Guard, c.Accounts, c.Outages = f.access, f.guard, f.newViews, f.outages
 	c.Handshake = f.port.handshake
+	if c.Service != "" {
+		c.LocalRequest = c.Service + subscriptions.Request
+	}
 	if f.activator != nil {
 		c.Hold, c.LoggedIn, c.Rest = true, f.activator.arrive, !cluster.HasStandaloneStreams(c.StoreDir)
 	}
@@ -124,6 +128,7 @@ func (f *Frontend) newViews(server *embedded.Server) embedded.Accounts {
 		SharesPrivate: s.JetStream && s.Data == dataAll, Consumers: f.consumers, SharedStream: f.sharedStream, Hub: f.hub,
 	}
 	c.Bucket, c.Fence = s.KV, f.fence
+	c.Subscriptions = f.subscriptionConfig(message.ShowAll)
 	if f.consumers != nil {
 		c.Durables = f.durablesOf(server, server.NATS.ClusterName() == "")
 	}

@@ -11,11 +11,15 @@ import (
 const publisherInbox = "_GROVE_INBOX"
 
 // forbidden lists the subjects that no client may use.
-type forbidden struct{ publish, subscribe []string }
+type forbidden struct {
+	publish, subscribe []string
+	local              localRequest // which the permissions must cover under both its subjects
+}
 
 // deniedToClients returns the subjects through which a client could forge messages or disturb the publisher.
 func deniedToClients(c Config) forbidden {
 	f := forbidden{publish: []string{c.Subject, c.Subject + ".>", publisherInbox + ".>"}, subscribe: []string{publisherInbox + ".>"}}
+	f.local = newLocalRequest(c.LocalRequest)
 	if !c.JetStream {
 		return f
 	}
@@ -39,6 +43,7 @@ func deny(p *server.Permissions, f forbidden) *server.Permissions {
 	}
 	narrowed.Publish, narrowed.Subscribe = without(narrowed.Publish, f.publish), without(narrowed.Subscribe, f.subscribe)
 	narrowed.Publish.Allow, narrowed.Publish.Deny = withHeldTwins(narrowed.Publish.Allow), withHeldTwins(narrowed.Publish.Deny)
+	narrowed.Publish.Allow, narrowed.Publish.Deny = f.local.withTwin(narrowed.Publish.Allow), f.local.withTwin(narrowed.Publish.Deny)
 	if r := narrowed.Response; r != nil { // as nats-server completes allow_responses for the users that it checks itself
 		narrowed.Response = &server.ResponsePermission{
 			MaxMsgs: cmp.Or(r.MaxMsgs, server.DEFAULT_ALLOW_RESPONSE_MAX_MSGS),

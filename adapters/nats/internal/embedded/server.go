@@ -49,6 +49,8 @@ type Config struct {
 	Subject   string // the prefix of the subjects to which only the adapter may publish
 	Service   string // the prefix of the subjects on which the adapter answers; "" for none
 
+	LocalRequest string // a subject that only the adapter of the client's own server answers; see [Server.LocalSubject]
+
 	Advertise    string        // host:port that clients learn in place of Listen; may be empty
 	PingInterval time.Duration // 0 for the default of nats-server
 	PingMax      int           // unanswered pings after which a client is disconnected; 0 likewise
@@ -179,7 +181,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	s.stopWatching = func() { end(); watching.Wait() }
 	options.JetStream = c.JetStream && !c.Rest // NewServer has already noted it for clients and other servers
 	if err = s.runWithAccounts(fatal, slices.Concat(c.StreamIDs, StoredStreamAccounts(options.StoreDir)), options.JetStream); err == nil {
-		err = s.diversion.start(c.Hold && c.JetStream)
+		err = errors.Join(s.denied.local.mapIn(ns.GlobalAccount()), s.diversion.start(c.Hold && c.JetStream))
 	}
 	// From now on only the health check reads the option. A running JetStream calls that check itself, so a write would race.
 	if c.JetStream && c.Rest {

@@ -21,6 +21,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
+	"github.com/grove-coordination/grove/adapters/nats/internal/subscriptions"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -211,6 +212,9 @@ func (w *view) startRequests(server *embedded.Server, conn *nats.Conn) error {
 		return err
 	}
 	err := keep(w.startFollow(conn))
+	if err == nil {
+		err = keep(w.startSubscriptions(conn))
+	}
 	if err == nil && w.Consumers != nil {
 		streams := func(ctx context.Context) ([]consumers.Stream, error) { return w.visibleStreams(ctx, server) }
 		_, err = conn.Subscribe(w.Service+".consumers", w.Consumers.Handler(w.life, streams))
@@ -229,4 +233,14 @@ func (w *view) startRequests(server *embedded.Server, conn *nats.Conn) error {
 		err = keep(snapshot.Start(w.life, conn, c))
 	}
 	return err
+}
+
+// startSubscriptions starts to answer the login's durable subscribers.
+func (w *view) startSubscriptions(conn *nats.Conn) (stop func(), err error) {
+	c := w.Subscriptions
+	c.Memory = w.memory
+	c.Next = func(ctx context.Context, request sdk.SubscriptionRequest) (sdk.SubscriptionPage, error) {
+		return w.Config.Host.NextChanges(ctx, sdk.Subscriber{Who: w.host.who}, request)
+	}
+	return subscriptions.Start(w.life, conn, c)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/replies"
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
+	"github.com/grove-coordination/grove/adapters/nats/internal/subscriptions"
 	"github.com/grove-coordination/grove/adapters/nats/internal/testhook"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -48,6 +49,8 @@ type Config struct {
 	Service   string           // the prefix of the subjects of requests; "" for none
 	Requests  bool             // enables get, list, set, delete and multi
 	Snapshots *snapshot.Config // nil for none; a view sets Host
+
+	Subscriptions subscriptions.Config // a view sets Next and Memory
 
 	Consumers    *consumers.Inspector      // nil without JetStream
 	Durables     *consumers.Durables       // likewise
