@@ -20,7 +20,7 @@
   {{- $key := .Chart.IsRoot | ternary "" (print .Chart.Name ".") }}
   {{- $advice := printf "choose whether the existing cluster %s requires TLS and a login: set %ssecure=true after the steps of \"Secure an existing cluster\" in the chart's README.md, or leave it open to every pod with %ssecure=false" $name $key $key }}
   {{- if and $mayBeOpen (not (include "grove.hasChosen" .)) }}{{ fail $advice }}{{ end }}
-  {{- /* --reuse-values passes the defaults of the last release's chart as values, where these two are false. */}}
+  {{- /* --reuse-values passes the defaults of a chart up to 0.9.0 as values, where these two are false. */}}
   {{- if and $mayBeOpen (eq (toJson (list .Values.secure .Values.versionedConfig)) "[false,false]")
       (regexMatch "-0[.][0-9][.]" (dig "metadata" "labels" "helm.sh/chart" "grove-0.9.0" $set)) }}
     {{- fail (printf "%s,%sversionedConfig=auto (--reuse-values or a copy of values.yaml has kept the old defaults of both)" $advice $key) }}

@@ -11,9 +11,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// With the default settings, an account has a durable consumer on the shared stream. It continues through each step of a
-// rolling upgrade, and after the confirmation, from which on no other account reaches it. A backup of the release restores it.
-func TestLevel7AccountStreams(t *testing.T) {
+// With the default settings, an account has a durable consumer on its own stream. It continues through each step of a
+// rolling upgrade and after the confirmation, and no other account reaches it. A backup of the release restores it.
+func TestLevel8AccountStreams(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
 	nodes := []*server{newServer(t, "n1"), newServer(t, "n2"), newServer(t, "n3")}
@@ -36,13 +36,8 @@ func TestLevel7AccountStreams(t *testing.T) {
 		worker.write(s)
 		worker.read(nodes[(i+1)%len(nodes)])
 	}
-	connected, err := nats.Connect(first.NATS, ben, nats.NoReconnect())
-	must(t, err)
-	defer connected.Close()
 	worker.write(first)
 	first.command(today, "member", "upgrade")
-	eventually(t, "ben's connection leaves the shared stream", connected.IsClosed)
-	worker.renumbered = true // ann's other requests reach her own stream
 	for _, s := range nodes {
 		eventually(t, s.ID+" has the new level", func() bool { return s.level() == first.level() })
 		cannotDelete(s, worker.config.Durable, ben)

@@ -98,7 +98,7 @@ func writeLevel3(s *server) *level3 {
 	schema := filepath.Join(t.TempDir(), "schema.json")
 	must(t, os.WriteFile(schema, []byte(`{"required": ["port"], "properties": {"port": {"maximum": 65535}}}`), 0o600))
 	for kind, value := range map[string]string{"schema": schema, "cel": "new.replicas <= old.replicas + 1", "builtin": "typed"} {
-		s.command(s.version, "validator", "install", kind, "--path", "/rules/"+kind, "--"+kind, value)
+		s.command(s.version, "validator", "install", kind, "--path", "/rules/"+kind, "--"+kind, value, "--allow-weak")
 	}
 	return &level3{t: t, keys: writeKeys(s)}
 }

@@ -27,8 +27,11 @@ type level6 struct {
 	streams []string // of the guest
 }
 
-// level6Rules has a rule for each format, schema and edition that needs level 6, with a value for each verdict.
-var level6Rules = []struct{ name, keys, accepted, refused string }{
+// sampleRule is a rule for the node /lab/NAME, with a value for each verdict.
+type sampleRule struct{ name, keys, accepted, refused string }
+
+// level6Rules has a rule for each format, schema and edition that needs level 6.
+var level6Rules = []sampleRule{
 	{"toml", `"format": "toml", "cel": "new.pool.size < 5"`, "pool.size = 4", "pool.size = 5"},
 	{"properties", `"format": "properties", "cel": "new['pool.size'] == '4'"`, "pool.size=4", "pool.size=5"},
 	{"documents", `"format": "yaml-documents", "cel": "new.all(d, d.size < 5)"`, "size: 1\n---\nsize: 4", "size: 1\n---\nsize: 5"},
@@ -67,17 +70,14 @@ func (d *level6) goOn(s *server) {
 	d.level5.goOn(s)
 	last.removeGuest(s, admin)
 	last.restoreDeletedNode(s, admin)
-	removeLevel6Rules(s, admin)
+	removeRules(s, admin, level6Rules)
 	d.store(s, admin)
 }
 
 // store installs the rules, deletes a node in a space with a history, adds a guest, and claims the key of the lock.
 func (d *level6) store(s *server, admin *client.Client) {
 	t := s.t
-	for _, rule := range level6Rules {
-		text := fmt.Appendf(nil, `{"paths": ["/lab/%s"], %s}`, rule.name, rule.keys)
-		must(t, do(t, admin, sdk.Op{Kind: sdk.OpCreate, Path: "/grove/validators/" + rule.name, Data: text, ACL: sdk.OpenACL()}, sdk.CodeNodeExists))
-	}
+	installRules(s, admin, level6Rules)
 	must(t, do(t, admin, sdk.Op{Kind: sdk.OpCreate, Path: d.deletedNode(), Data: []byte(secretWord), ACL: deletedACL}, sdk.CodeNodeExists))
 	must(t, do(t, admin, sdk.Op{Kind: sdk.OpDelete, Path: d.deletedNode(), Version: sdk.AnyVersion}, sdk.CodeNoNode))
 	d.addGuest(s, admin)
@@ -85,10 +85,18 @@ func (d *level6) store(s *server, admin *client.Client) {
 	d.below.shop.listed = listAccess(t, admin)
 }
 
-// removeLevel6Rules checks the verdicts of the rules, and removes the rules so that the running program stores them again.
-func removeLevel6Rules(s *server, admin *client.Client) {
+func installRules(s *server, admin *client.Client, rules []sampleRule) {
 	t := s.t
-	for _, rule := range level6Rules {
+	for _, rule := range rules {
+		text := fmt.Appendf(nil, `{"paths": ["/lab/%s"], %s}`, rule.name, rule.keys)
+		must(t, do(t, admin, sdk.Op{Kind: sdk.OpCreate, Path: "/grove/validators/" + rule.name, Data: text, ACL: sdk.OpenACL()}, sdk.CodeNodeExists))
+	}
+}
+
+// removeRules checks the verdicts of the rules, and removes the rules so that the running program stores them again.
+func removeRules(s *server, admin *client.Client, rules []sampleRule) {
+	t := s.t
+	for _, rule := range rules {
 		must(t, do(t, admin, put("/lab/"+rule.name, rule.accepted, 0)))
 		err := do(t, admin, put("/lab/"+rule.name, rule.refused, 0))
 		if !strings.Contains(fmt.Sprint(err), "refused by "+rule.name) {

@@ -3,16 +3,10 @@
 package upgrade
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"testing"
-
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -22,77 +16,11 @@ import (
 // spaceStreams gives accounts streams whose paths follow their roles.
 const spaceStreams = "--nats.account_streams=spaces"
 
-// An encrypted server with the data of levels 4 to 7 changes its program back and forth. Each program reads that data from
-// the other's log, snapshots and backups. It also continues the stream of an account, knows the user of a session, and
-// declares the consumer that the other has saved in a backup. The record of that consumer stops no walk of the tree.
-func TestLevel7Folder(t *testing.T) {
-	t.Parallel()
-	release, today := programs(t)
-	s := newEncryptedServer(t, "n1", release)
-	s.settings = append(s.settings, spaceStreams)
-	s.start(release)
-	data := writeLevel7(s)
-	data.saved = subscribe(s, 1, nats.UserInfo("team", passwordOf("team")))
-	admin := s.dial(super)
-	eventually(t, "the release saves the consumer", func() bool { return hasSavedConsumers(t, admin) })
-	change := func(v *version) {
-		checkEnded := absentSession(s, data.author())
-		data.saved.write(s)
-		s.restart(v)
-		data.goOn(s)
-		checkEnded()
-		data.saved.read(s)
-	}
-	change(today)
-	s.settings = append(s.settings, "--snapshot.entries=20", "--snapshot.interval=1s")
-	change(release)
-	for _, v := range []*version{today, release} {
-		s.awaitSnapshots()
-		data.restore(s, v)
-		change(v)
-	}
-
-	s.restart(today)
-	if !hasSavedConsumers(t, s.dial(super)) || hasSavedConsumers(t, s.dial()) || hasSavedConsumers(t, s.dial(loginOf("lab"))) {
-		t.Error("the superuser, and no other client, must find the saved consumers")
-	}
-}
-
-// Three members with that data change their program one by one, and one goes back. After each change the clients continue
-// at that member. All members must have the same digest, which also covers what no client sees, such as the ages of tokens.
-func TestLevel7Cluster(t *testing.T) {
-	t.Parallel()
-	release, today := programs(t)
-	nodes := startEncrypted(t, release, spaceStreams, "--snapshot.entries=50", "--snapshot.interval=1s", "--log.level=debug")
-	data := writeLevel7(nodes[0])
-	change := func(s *server, v *version) {
-		s.restart(v)
-		data.goOn(s)
-		compareDigests(t, nodes)
-	}
-	leader := leaderOf(t, nodes)
-	for _, s := range nodes {
-		if s != leader {
-			change(s, today)
-		}
-	}
-	change(leader, today)
-	change(leader, release) // it has handed over, and follows this version
-	compareTrees(t, leaderOf(t, nodes), nodes)
-}
-
-// hasSavedConsumers reads all nodes of the frontends that a client can find, and reports whether any has saved consumers.
-func hasSavedConsumers(t *testing.T, k *client.Client) bool {
-	isRecord := func(path string) bool { return strings.Contains(path, "/durables/") }
-	return slices.ContainsFunc(slices.Collect(maps.Keys(subtree(t, k, sdk.FrontendsRoot))), isRecord)
-}
-
 // level7 remembers what clients have stored with the features of levels 4 to 7. The check of what a transaction on keys reads
 // stores nothing: the transactions of level 4 pass it at each member.
 type level7 struct {
 	level6
-	token string      // of the service account of the last round
-	saved *subscriber // nil without NATS
+	token string // of the service account of the last round
 }
 
 const (
@@ -212,18 +140,4 @@ func removeExcludingRule(s *server, admin *client.Client) {
 		t.Errorf("%s: the rule jobs gives %v for a node that it does not exclude, want a refusal", s.version.name, err)
 	}
 	must(t, do(t, admin, sdk.Op{Kind: sdk.OpDelete, Path: "/grove/validators/jobs", Version: sdk.AnyVersion}, sdk.CodeNoNode))
-}
-
-// restore lets the clients continue at a copy of a server, which another program has restored. The copy must
-// also declare the saved consumer.
-func (d *level7) restore(s *server, v *version) {
-	restored, copied := s.restoreEncrypted(v, spaceStreams), *d
-	copied.afterRestore(restored)
-	copied.goOn(restored)
-	restored.stop()
-	restored.start(v, spaceStreams)
-	restored.askNATS("has the saved consumer", func(ctx context.Context, _ *nats.Conn, stream jetstream.Stream) error {
-		return errorOf(stream.Consumer(ctx, d.saved.config.Durable))
-	}, d.saved.login...)
-	restored.stop()
 }

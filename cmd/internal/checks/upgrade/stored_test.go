@@ -114,10 +114,10 @@ func checkSample(t *testing.T, release, dir, name string) {
 		checkFullStreams(s, want.Workers)
 		return
 	}
-	want.Reads.compare(t, "before the confirmation", want.undoAdditions(want.read(s), false))
+	want.Reads.compare(t, "before the confirmation", want.undoAdditions(want.read(s)))
 	want.Messages.compare(t, "NATS", want.consume(s))
 	s.command(s.version, "member", "upgrade")
-	want.Reads.compare(t, "after the confirmation", want.undoAdditions(want.read(s), true))
+	want.Reads.compare(t, "after the confirmation", want.undoAdditions(want.read(s)))
 	want.Writes.compare(t, "writes", want.write(s))
 }
 
@@ -168,17 +168,17 @@ func (d *sample) correct(t *testing.T, release, name string) {
 	}
 }
 
-// undoAdditions takes back the two changes of nodes that the upgrade notes describe. The confirmation adds the key
+// undoAdditions takes back the two changes of nodes that the upgrade notes describe. Level 8 adds the key
 // level7_reads to rules, and level 5 adds the permissions of a rule's author to its record. It also takes back the times that
 // a leader notes in the nodes of leases after its first 10 s. All else must stay the same.
-func (d *sample) undoAdditions(got answers, confirmed bool) answers {
+func (d *sample) undoAdditions(got answers) answers {
 	for question, answer := range got {
 		var added []string
 		switch {
 		case strings.HasPrefix(question, "node "+sdk.LeasesRoot) && notesTime(d.Reads[question], answer):
 			got[question] = d.Reads[question]
 			continue
-		case strings.HasPrefix(question, "node /grove/validators/") && confirmed && d.Level < 8:
+		case strings.HasPrefix(question, "node /grove/validators/") && d.Level < 8:
 			added = []string{"level7_reads"}
 		case strings.HasPrefix(question, "node /zookeeper/validators/") && d.Level < 5:
 			added = []string{"fixed", "admin", "grants"}

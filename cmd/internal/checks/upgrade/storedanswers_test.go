@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -114,6 +114,14 @@ func (d *sample) read(s *server) answers {
 	}
 	if d.Level >= 4 {
 		a.readAccounts(s, admin, d)
+	}
+	if d.Level >= 8 {
+		a.addJSON("a deleted queue", deletedAttributes(s.t, admin, "/lab/queue2"))
+	}
+	if d.Level >= 8 && !d.Restore {
+		d.replay(s, "root", largeKey, func(i int, kv *mvccpb.KeyValue) {
+			a[fmt.Sprint("large value ", i)] = fmt.Sprintf("%x", sha256.Sum256([]byte(describeKey(kv))))
+		})
 	}
 	return a
 }
@@ -319,6 +327,11 @@ func (d *sample) write(s *server) answers {
 	if d.Level >= 7 {
 		values = append(values, [2]string{"/lab/jobs/lock-1", "no JSON"}, [2]string{"/lab/jobs/nightly", "no JSON"})
 	}
+	if d.Level >= 8 {
+		for _, rule := range level8Rules {
+			values = append(values, [2]string{"/lab/" + rule.name, rule.accepted}, [2]string{"/lab/" + rule.name, rule.refused})
+		}
+	}
 	for _, v := range values {
 		question := fmt.Sprintf("put %s %.40q", v[0], v[1])
 		try(question, admin, put(v[0], v[1], 0))
@@ -357,29 +370,21 @@ func (a answers) writeKeys(s *server, d *sample) {
 			}
 		}
 	}
-	if d.Restore {
-		return
+	if !d.Restore {
+		d.replay(s, "", counterKey, func(i int, kv *mvccpb.KeyValue) { a[fmt.Sprint("event ", i)] = describeKey(kv) })
 	}
-	d.askKeys(s, "", func(ctx context.Context, conn *grpc.ClientConn) error {
-		reply, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte(counterKey)})
+}
+
+// replay watches a key from its creation on, and passes each of its values to note, with numbers from 1.
+func (d *sample) replay(s *server, user, key string, note func(int, *mvccpb.KeyValue)) {
+	d.askKeys(s, user, func(ctx context.Context, conn *grpc.ClientConn) error {
+		reply, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte(key)})
 		if err != nil {
 			return err
 		}
-		watch, err := pb.NewWatchClient(conn).Watch(ctx)
-		if err != nil {
-			return err
-		}
-		create := &pb.WatchCreateRequest{Key: []byte(counterKey), StartRevision: reply.Kvs[0].CreateRevision}
-		err = watch.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}})
-		for seen := int64(0); err == nil && seen < reply.Kvs[0].Version; {
-			var events *pb.WatchResponse
-			if events, err = watch.Recv(); events.GetCanceled() {
-				return io.EOF
-			}
-			for _, event := range events.GetEvents() {
-				seen++
-				a[fmt.Sprint("event ", seen)] = describeKey(event.Kv)
-			}
+		events, err := replayKey(ctx, conn, key, reply.Kvs[0].CreateRevision, int(reply.Kvs[0].Version))
+		for i, event := range events {
+			note(i+1, event.Kv)
 		}
 		return err
 	})

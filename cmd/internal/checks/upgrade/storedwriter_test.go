@@ -136,11 +136,13 @@ func (d *sample) useLevel(s *server) (goOn func(), user string) {
 		installKeyRules(s)
 		return func() { data.goOn(s) }, ""
 	}
-	data := writeLevel7(s)
+	data := writeLevel8(s)
 	return func() {
 		data.goOn(s)
 		shop := data.below.shop
-		d.Tokens = map[string]string{"reader": shop.reader, "limited": shop.limited, "revoked": shop.revoked, "service": data.token}
+		d.Tokens = map[string]string{
+			"reader": shop.reader, "limited": shop.limited, "revoked": shop.revoked, "service": data.token, "own": data.own, "given": data.given,
+		}
 		d.Lock = data.team.lock
 	}, "team"
 }
@@ -155,7 +157,7 @@ func installKeyRules(s *server) {
 		case "--module":
 			rule.value = s.version.smallValidator()
 		}
-		s.command(s.version, "validator", "install", rule.name, "--path", "/etcd/"+rule.name+"/**", rule.kind, rule.value)
+		s.command(s.version, "validator", "install", rule.name, "--path", "/etcd/"+rule.name+"/**", rule.kind, rule.value, "--allow-weak")
 	}
 }
 
