@@ -278,9 +278,8 @@ nats:
   max_bytes: 1GiB
   replicas: 1
   # With true, every account and every SSO user gets its own stream instead of the shared stream. The value spaces is like
-  # true, but the new stream of a user with a role in a space omits the public nodes. The value confirmed means true in a new
-  # cluster, and in a cluster from 0.9.0 or earlier after `grove member upgrade`. The value auto waits for that command only
-  # if the cluster had accounts in 0.5.0. With false, accounts can delete each other's consumers. Give all members the same value.
+  # true, but the new stream of a user with a role in a space omits the public nodes. The values confirmed and auto mean true.
+  # With false, accounts can delete each other's consumers. Give all members the same value.
   account_streams: confirmed
   # Size of each stream that an account has for itself, at most max_bytes; see `grove stream --help`.
   account_max_bytes: 64MiB

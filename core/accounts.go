@@ -105,13 +105,10 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 			followRoles = request.Do == access.AddStream && e.cfg.AccountStreams == "spaces"
 			dependents = accounts.DependentsOf(s.Accounts, by.Identities, request)
 			refusal = s.Accounts.Authorize(by.Identities, &caller, request)
-			if refusal == nil {
-				refusal = accounts.CheckGuard(s.Accounts, s.Tree, &caller, request)
-			}
 			refusal = cmp.Or(refusal, e.checkServiceName(request),
-				checkAddStream(e.cfg, s, by.Identities, request),
-				accounts.CheckGivingWay(s.Accounts, by.Identities, request, time.Now().UnixMilli(), givesStreamsToAll(e.cfg, s)),
-				checkStreamMemory(accounts.StreamsAfter(s.Accounts, &caller, request), streamsOfUser(e.cfg, s, memory), memory))
+				checkAddStream(e.cfg, by.Identities, request),
+				accounts.CheckGivingWay(s.Accounts, by.Identities, request, time.Now().UnixMilli(), givesStreamsToAll(e.cfg)),
+				checkStreamMemory(accounts.StreamsAfter(s.Accounts, &caller, request), streamsOfUser(e.cfg, memory), memory))
 		}
 	})
 	if refusal == nil && !caller.Admin && !request.Do.Reads() && (len(caller.Accounts) > 0 || request.Keys != "") {
@@ -133,26 +130,12 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 		ofOwner := store.Get(e.store, func(s *fsm.State) string { return accounts.WarningOfOwner(s.Accounts, request) })
 		warning := strings.Trim(e.describe(ctx, dependents)+"; "+ofOwner, "; ")
 		result = e.propose(ctx, by, by.Identities, &accounts.Change{Request: request, FollowRoles: followRoles})
-		e.revokeOrphans(context.WithoutCancel(ctx), by, &result)
 		if warning != "" && result.Reply.Error == "" {
 			result.Reply.Warning = strings.TrimPrefix(result.Reply.Warning+"; "+warning, "; ")
 		}
 		e.warnOfFileUser(request, &result.Reply)
 	}
 	return result
-}
-
-// revokeOrphans revokes the tokens that Apply has left behind their password. The caller's own login may have ended with it.
-func (e *accountEditor) revokeOrphans(ctx context.Context, by sdk.Operator, result *control.AccessResult) {
-	for _, id := range result.Orphans {
-		revoked := e.propose(ctx, by, []sdk.Identity{sdk.Super}, &accounts.Change{Request: &access.Request{Do: access.RevokeToken, Name: id}})
-		result.Outdated = result.Outdated || revoked.Outdated
-		if revoked.Reply.Code != sdk.OK && revoked.Reply.Code != sdk.CodeNoNode {
-			result.Reply.Code = sdk.CodeConnectionLoss
-			result.Reply.Error = "the password has changed, but its tokens may still work, so change it again: " + revoked.Reply.Error
-			return
-		}
-	}
 }
 
 // server returns what this server adds to the rights in a state. The caller holds the state while it uses the result.
@@ -263,7 +246,7 @@ func (e *accountEditor) applied(state *fsm.State, t *txn.Txn, outcome *accounts.
 	delete(e.waiting, t.Request)
 	outdated := !state.Accounts.Current(w.by.Identities) || len(hidden) > 0 && slices.Contains(w.by.Identities, hidden[0]) ||
 		slices.ContainsFunc(silenced, func(s *session.Served) bool { return s.Info().ID == w.by.Session })
-	w.result <- control.AccessResult{Reply: outcome.Reply, Outdated: outdated, Orphans: outcome.Orphans}
+	w.result <- control.AccessResult{Reply: outcome.Reply, Outdated: outdated}
 	if !outdated {
 		return 0
 	}

@@ -127,8 +127,7 @@ type Config struct {
 	LoginRequired bool // told in sdk.Status: the frontends let nobody read without a login
 
 	// AccountStreams says whether every account and every user of a provider gets a stream on demand (sdk.Stream), as a
-	// token with a limit does. It is "false" (the default), "true", "confirmed": from feature level 8 on, or "auto": also
-	// below that level, if the cluster had no account below level 6.
+	// token with a limit does. It is "false" (the default) or "true". "confirmed" and "auto" mean "true".
 	// "spaces" is like "true", but the new stream of a user with a role in a space has only the paths of that user's roles.
 	AccountStreams string
 

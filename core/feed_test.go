@@ -18,7 +18,6 @@ import (
 	"github.com/grove-coordination/grove/core/auth/accounts"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/replica"
-	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -589,17 +588,9 @@ func TestOnlyTheKeyGivesEveryLoginAStream(t *testing.T) {
 			t.Errorf("without the key: %v", err)
 		}
 	})
-	for _, c := range []struct {
-		first, level feature.Level
-		want         string
-	}{{0, 7, "true"}, {6, 7, "auto true"}, {0, 8, "confirmed auto true"}} {
-		s := &fsm.State{Accounts: accounts.New(), Level: c.level}
-		s.Accounts.FirstLevel = c.first
-		got := slices.DeleteFunc([]string{"false", "confirmed", "auto", "true"}, func(value string) bool {
-			return !givesStreamsToAll(&Config{AccountStreams: value}, s)
-		})
-		if strings.Join(got, " ") != c.want {
-			t.Errorf("at level %d, with accounts from level %d, the values %q give streams, want %s", c.level, c.first, got, c.want)
+	for value, want := range map[string]bool{"false": false, "confirmed": true, "auto": true, "true": true, "spaces": true} {
+		if got := givesStreamsToAll(&Config{AccountStreams: value}); got != want {
+			t.Errorf("the value %s gives streams: %v", value, got)
 		}
 	}
 }

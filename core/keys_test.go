@@ -883,21 +883,6 @@ func TestAModuleSeesParentsOnlyIfItAsks(t *testing.T) {
 	}
 }
 
-// A member of the last release would not show the parents, and so admit what the others refuse.
-func TestAModuleAsksForParentsOnlyAfterTheUpgrade(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1", Engine: parentEngine{}})
-		c := openKeys(t, n)
-		c.install("r", "asks", "/etcd/s/*")
-		stored := string(c.must(get("/grove/validators/r")).Result.Data)
-		n.store.Update(func(m *fsm.Machine) { m.Level = 7 })
-		refusal := c.pipeline(set("/grove/validators/r", `{"edition": 2, `+stored[1:]))[0].Result.Refusal
-		if refusal == nil || !strings.Contains(refusal.Reason, "grove member upgrade") {
-			t.Errorf("refusal %v, want one that asks to confirm the upgrade", refusal)
-		}
-	})
-}
-
 func TestAParentBecomesAKeyWithALease(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := openKeys(t, openNode(t, Config{ID: "n1"}))

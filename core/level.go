@@ -26,9 +26,6 @@ import (
 // level to that floor by itself.
 const FeatureLevel = feature.Newest
 
-// NATSGenerationsLevel is the feature level from which on every member can follow when a majority replaces the NATS cluster.
-const NATSGenerationsLevel = int(feature.NATSGenerations)
-
 // levelRaiser raises the feature level of the cluster.
 type levelRaiser struct {
 	log        log

@@ -21,7 +21,6 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/simnet"
-	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -376,24 +375,18 @@ func TestDeferredValuesAreLikeTheModel(t *testing.T) {
 	}
 }
 
-// The last release needs whole events and changes, and feed.details asks for all previous data. Without a retention, the
-// change log cannot count on the revisions.
+// feed.details asks for all previous data. Without a retention, the change log cannot count on the revisions.
 func TestEachFolderHasALargeValueOnce(t *testing.T) {
 	const puts, keys, size = 40, 10, 64 << 10 // no block has a key twice, so compression finds nothing
 	for _, c := range []struct {
-		level              feature.Level
 		details, retention bool
 		changes, revisions int64 // the values in each folder
-	}{
-		{FeatureLevel, false, true, 40, 30}, {FeatureLevel, true, true, 70, 30},
-		{7, false, true, 70, 70}, {FeatureLevel, false, false, 70, 30},
-	} {
+	}{{false, true, 40, 30}, {true, true, 70, 30}, {false, false, 70, 30}} {
 		simulate(t, func(t *testing.T) {
 			cfg := Config{ID: "n1", Dir: t.TempDir(), MinFree: 1, FeedDiskBytes: 1 << 30, Feed: feed.Limits{Bytes: 1 << 10, Details: c.details}}
 			n := openNode(t, cfg)
 			awaitLevel(t, n)
 			m := newPastModel(t, n, 1)
-			n.store.Update(func(m *fsm.Machine) { m.Level = c.level })
 			if !c.retention {
 				m.writer.must(set(string(pastRoot), ""))
 			}

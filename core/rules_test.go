@@ -757,7 +757,7 @@ func TestTheRaiseToLevel8KeepsWhatStoredRulesRead(t *testing.T) {
 		n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}})
 		awaitLevel(t, n)
 		n.sessions.lock.Lock()
-		n.sessions.state.Level = 7 // as after an upgrade
+		n.sessions.state.Level = 7 // as in the log of an earlier release
 		n.sessions.lock.Unlock()
 		c := openClient(t, n, sdk.Login{Identities: []sdk.Identity{boss}})
 		const limited = `{"paths": ["/a"], "format": "toml", "params": "/limit", "cel": "new.n <= params.n"}`
@@ -770,18 +770,11 @@ func TestTheRaiseToLevel8KeepsWhatStoredRulesRead(t *testing.T) {
 		c.mustPutRule("limited", limited)
 		c.mustPutRule("compared", compared)
 		c.mustPutRule("plain", `{"before": `+limited+`, `+plain[1:])
-		c.expectReason(create(admit.RulesRoot+"/optional", optional), "needs feature level 8")
-		c.expectReason(create(admit.RulesRoot+"/kept", `{"level7_reads": false, `+plain[1:]), "needs feature level 8")
-		readsAsLevel7 := func() {
-			t.Helper()
-			c.expectReason(set("/a", "n = 5"), "")
-			c.expectReason(set("/b", "n = 5"), "")
-			c.expectReason(inOneMulti(set("/limit", "n: 9"), set("/a", "n = 9")), "must satisfy")
-		}
-		readsAsLevel7()
 
 		c.must(sdk.Op{Kind: sdk.OpReconfig, Members: &sdk.Reshape{Members: "level=8", Version: -1}})
-		readsAsLevel7()
+		c.expectReason(set("/a", "n = 5"), "")
+		c.expectReason(set("/b", "n = 5"), "")
+		c.expectReason(inOneMulti(set("/limit", "n: 9"), set("/a", "n = 9")), "must satisfy")
 		c.stores(admit.RulesRoot+"/plain", `{"before": {"level7_reads":true,`+limited[1:]+`, `+plain[1:])
 		c.mustPutRule("optional", optional)
 

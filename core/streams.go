@@ -5,9 +5,7 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/core/auth/accounts"
-	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/fsm"
-	"github.com/grove-coordination/grove/core/state/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/shared/usage"
@@ -49,7 +47,7 @@ func (n *Node) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (foun
 			return
 		}
 		found = accounts.StreamOf(s.Accounts, reader.who)
-		if givesStreamTo(n.accounts.cfg, s, reader.who) && accounts.CanAddStream(s.Accounts, reader.who) {
+		if givesStreamTo(n.accounts.cfg, reader.who) && accounts.CanAddStream(s.Accounts, reader.who) {
 			found.OnDemand, adding.Do = true, access.AddStream
 		}
 	})
@@ -62,27 +60,20 @@ func (n *Node) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (foun
 	return n.StreamOf(ctx, who, false)
 }
 
-// givesStreamsToAll reports whether Config.AccountStreams is in effect. Below feature.KeptConsumers, a member of an earlier
-// release would take an account that gets a stream away from its consumers.
-func givesStreamsToAll(cfg *Config, s *fsm.State) bool {
-	switch cfg.AccountStreams {
-	case "confirmed":
-		return s.Level.Has(feature.KeptConsumers)
-	case "auto":
-		return s.Level.Has(feature.KeptConsumers) || s.Accounts.FirstLevel.Has(feature.LoginStreams)
-	}
-	return cfg.AccountStreams == "true" || cfg.AccountStreams == "spaces"
+// givesStreamsToAll reports whether Config.AccountStreams is in effect.
+func givesStreamsToAll(cfg *Config) bool {
+	return cfg.AccountStreams != "" && cfg.AccountStreams != "false"
 }
 
 // givesStreamTo reports whether a client gets a stream on demand. A service account never uses the shared stream.
-func givesStreamTo(cfg *Config, s *fsm.State, who []sdk.Identity) bool {
-	return givesStreamsToAll(cfg, s) || accounts.IsService(who)
+func givesStreamTo(cfg *Config, who []sdk.Identity) bool {
+	return givesStreamsToAll(cfg) || accounts.IsService(who)
 }
 
 // checkAddStream refuses access.AddStream where accounts use the shared stream. A token that may only read could otherwise
 // take its account's other programs away from their consumers.
-func checkAddStream(cfg *Config, s *fsm.State, who []sdk.Identity, request *access.Request) *access.Error {
-	if request.Do != access.AddStream || givesStreamTo(cfg, s, who) {
+func checkAddStream(cfg *Config, who []sdk.Identity, request *access.Request) *access.Error {
+	if request.Do != access.AddStream || givesStreamTo(cfg, who) {
 		return nil
 	}
 	return &access.Error{Code: sdk.CodeBadArguments, Message: "add-stream needs nats.account_streams: use 'grove stream set'"}
@@ -96,8 +87,8 @@ const limitPerStream = 8 << 20
 const limitPerBusyStream = 128 << 20
 
 // streamsOfUser returns how many streams one user may have. Without Config.AccountStreams it is access.MaxAccountStreams.
-func streamsOfUser(cfg *Config, s *fsm.State, limit int64) int {
-	if limit <= 0 || !givesStreamsToAll(cfg, s) {
+func streamsOfUser(cfg *Config, limit int64) int {
+	if limit <= 0 || !givesStreamsToAll(cfg) {
 		return access.MaxAccountStreams
 	}
 	return int(min(max(limit/limitPerBusyStream-1, 2), access.MaxAccountStreams)) // the shared stream needs a part too
@@ -105,7 +96,7 @@ func streamsOfUser(cfg *Config, s *fsm.State, limit int64) int {
 
 // plannedStreams returns the number for Config.PlanStreams.
 func plannedStreams(cfg *Config, s *fsm.State) int {
-	if !givesStreamsToAll(cfg, s) {
+	if !givesStreamsToAll(cfg) {
 		return 0
 	}
 	return accounts.CountStreams(s.Accounts)
@@ -129,7 +120,7 @@ func checkStreamMemory(streams accounts.StreamCount, ofUser int, limit int64) *a
 func streamUses(n *Node) (uses []usage.Use) {
 	free, held := int64(access.MaxStreams), map[string]int64{}
 	limit := n.accounts.memory()
-	ofUser := store.Get(n.store, func(s *fsm.State) int { return streamsOfUser(n.accounts.cfg, s, limit) })
+	ofUser := streamsOfUser(n.accounts.cfg, limit)
 	if limit > 0 {
 		free = min(free, limit/limitPerStream)
 	}

@@ -68,9 +68,6 @@ func (n nodes) GetWithACL(path string) (node sdk.Node, acl []sdk.ACL) {
 	return node, acl
 }
 
-// FeatureLevel implements admit.Cluster.
-func (n nodes) FeatureLevel() int { return int(n.store.Level()) }
-
 // HoldsKeys implements admit.KeyNodes.
 func (n nodes) HoldsKeys(path string) (holds bool) {
 	n.store.View(func(s *fsm.State) {

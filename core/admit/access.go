@@ -4,25 +4,21 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core/admit/footprint"
-	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Cluster is the Nodes of a server. With other Nodes, every node counts as open and the feature level as the newest.
+// Cluster is the Nodes of a server. With other Nodes, every node counts as open.
 type Cluster interface {
 	Nodes
 	// GetWithACL is Get, and also returns the ACL that the node has at that moment.
 	GetWithACL(path string) (sdk.Node, []sdk.ACL)
-	// FeatureLevel returns the feature level of the cluster.
-	FeatureLevel() int
 }
 
 // openCluster makes a Cluster of Nodes that are none.
 type openCluster struct{ Nodes }
 
 func (c openCluster) GetWithACL(path string) (sdk.Node, []sdk.ACL) { return c.Get(path), nil }
-func (openCluster) FeatureLevel() int                              { return feature.Newest }
 
 // targets follows the ACLs of the nodes that the operations of one write meet.
 type targets struct {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/core/state/txn"
@@ -175,9 +174,6 @@ func (d *Door) refuse(session int64, who []sdk.Identity, op *sdk.Op, at int, why
 	return &sdk.Rejection{Op: at, Code: sdk.CodeBadArguments, Reason: excerpt(why.Error()), Private: true}
 }
 
-// NeedsLevel begins the reason for a rule that the feature level of the cluster does not allow.
-const NeedsLevel = "this rule needs feature level"
-
 // tryRule parses a rule and loads its validator, as a candidate for being in force. A validator may be here from an
 // earlier try; its module must be in the tree all the same, and stay there.
 func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op *sdk.Op) ([]txn.Guard, error) {
@@ -193,12 +189,6 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err := cmp.Or(checkRuleText(op.Data), d.checkReach(set, who, rule, op.Kind != sdk.OpSetData)); err != nil {
 		return nil, fmt.Errorf("rule %s: %w", name, err)
 	}
-	if err := checkFormatFunctions(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
-		return nil, err
-	}
-	if err := rule.checkReadsLevel(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
-		return nil, err
-	}
 	if rule.Module == "" {
 		return nil, d.tryNative(ctx, rule)
 	}
@@ -210,7 +200,7 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err = loaded.await(ctx, checkWait); errors.Is(err, errNotYet) {
 		err = fmt.Errorf("module %.12s: compiling it takes longer than %v", rule.Module, checkWait)
 	} else if err == nil {
-		err = cmp.Or(checkImports(rule, loaded.validator), checkSettings(rule, loaded.validator), d.checkParentsLevel(rule, loaded))
+		err = cmp.Or(checkImports(rule, loaded.validator), checkSettings(rule, loaded.validator))
 	}
 	return guards, err
 }

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"github.com/grove-coordination/grove/core/admit/native/expression"
-	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -50,16 +49,6 @@ func (d *Door) losesParents(set *ruleset, who []sdk.Identity, was *active, next 
 	_ = d.checkReach(set, who, next, false)                     // it has passed; this gives the rule the key of its candidate
 	successor := active{Rule: next, loading: d.candidate(next)} // checkRules has loaded it
 	return !successor.seesParent("")
-}
-
-// checkParentsLevel refuses a module that asks for parents while a member can run that would not show them.
-func (d *Door) checkParentsLevel(r *Rule, loaded *loading) error {
-	level, candidate := feature.Level(d.nodes.FeatureLevel()), active{Rule: r, loading: loaded}
-	if level.Has(feature.ModuleParents) || !r.isEdition2() || !candidate.seesParent("") || !slices.ContainsFunc(d.keyRoots(), r.judgesKeys) {
-		return nil
-	}
-	return fmt.Errorf("%s %d to see the parents of etcd keys, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
-		NeedsLevel, feature.ModuleParents, level)
 }
 
 // usage returns what the expressions look at. It compiles them.

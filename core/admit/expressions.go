@@ -1,7 +1,6 @@
 package admit
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -10,8 +9,6 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core/admit/native/expression"
-	"github.com/grove-coordination/grove/core/state/feature"
-	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -90,21 +87,7 @@ func (v *view) showParams(pattern string, state sdk.Tree, write *sdk.Write) {
 }
 
 // ReadsAsLevel7 reports whether the rule gets its parameters as they are before the write, and other nodes as JSON or YAML.
-func (c *call) ReadsAsLevel7() bool {
-	return c.rule.Level7Reads || !feature.Level(c.nodes.FeatureLevel()).Has(feature.RuleReads)
-}
-
-// checkReadsLevel refuses the key level7_reads and some expressions while members that cannot load them can run.
-func (r *Rule) checkReadsLevel(text []byte, level feature.Level) error {
-	var keys map[string]json.RawMessage
-	_ = json.Unmarshal(text, &keys) // checkRuleText has read it
-	costsLess := func(text string) bool { return expression.NeedsLevel8(text, r.Fuel) }
-	if level.Has(feature.RuleReads) || keys[fsm.Level7Reads] == nil && !slices.ContainsFunc(r.expressions(), costsLess) {
-		return nil
-	}
-	return fmt.Errorf("%s %d, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
-		NeedsLevel, feature.RuleReads, level)
-}
+func (c *call) ReadsAsLevel7() bool { return c.rule.Level7Reads }
 
 // quotesPrivate reports whether the reason can quote a node that the writer may not read. The author of a module or of a
 // fixed message decides that for it, unless the rule has parameters.

@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/grove-coordination/grove/core/admit/native"
 	"github.com/grove-coordination/grove/core/admit/native/document"
-	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -31,43 +29,6 @@ func (r *Rule) FormatOfNodes(sample func() [][]byte) string {
 	return ""
 }
 
-// laterFormats matches a call of a format that members below feature level 8 cannot compile.
-var laterFormats = regexp.MustCompile(strings.ReplaceAll(
-	`format \. (qualifiedName|dns\w+Prefix|uri|uuid|byte|date|datetime) \(`, " ", `(?:\s|//.*\n)*`))
-
-func checkFormatFunctions(rule []byte, level feature.Level) error {
-	var value any
-	if level.Has(feature.FormatFunctions) || json.Unmarshal(rule, &value) != nil {
-		return nil
-	}
-	if name := findLaterFormat("", value); name != "" {
-		return fmt.Errorf("%s %d for format.%s(), and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
-			NeedsLevel, feature.FormatFunctions, name, level)
-	}
-	return nil
-}
-
-// findLaterFormat searches the expressions and messages in the value of a key, also those of a schema.
-func findLaterFormat(key string, value any) (name string) {
-	switch value := value.(type) {
-	case string:
-		if slices.Contains([]string{"cel", "message", "rule", "messageExpression"}, key) {
-			if match := laterFormats.FindStringSubmatch(value); match != nil {
-				return match[1]
-			}
-		}
-	case []any:
-		for _, item := range value {
-			name = max(name, findLaterFormat(key, item))
-		}
-	case map[string]any:
-		for key, item := range value {
-			name = max(name, findLaterFormat(key, item))
-		}
-	}
-	return name
-}
-
 // maxSmallSchema is the memory up to which a schema is kept as a candidate, which no limit counts.
 const maxSmallSchema = 256 << 10
 
@@ -76,8 +37,7 @@ func (d *Door) tryNative(ctx context.Context, rule *Rule) error {
 	if err := native.CheckNew(rule.native()); err != nil {
 		return err
 	}
-	level7 := rule.Strict && rule.Schema != nil && !feature.Level(d.nodes.FeatureLevel()).Has(feature.RuleReads)
-	if !level7 && native.SchemaMemory(rule.native()) <= maxSmallSchema {
+	if native.SchemaMemory(rule.native()) <= maxSmallSchema {
 		return d.candidate(rule).await(ctx, checkWait)
 	}
 	slot := d.slotsOf(rule).forSchemas
@@ -88,9 +48,6 @@ func (d *Door) tryNative(ctx context.Context, rule *Rule) error {
 		return ctx.Err()
 	}
 	_, _, err := d.build(ctx, rule)
-	if err == nil && level7 {
-		_, err = native.Load(rule.native().AtLevel7())
-	}
 	return err
 }
 

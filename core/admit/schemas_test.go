@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -44,21 +43,6 @@ func TestTheSchemasOfASpaceHaveALimitOfMemory(t *testing.T) {
 		if _, err := checkSchemaMemory(set, []sdk.Op{write(sdk.OpCreate, name)}, 128<<20); err == nil || !strings.Contains(err.Error(), "all rules") {
 			t.Errorf("%s beyond the limit of all schemas: %v", name, err)
 		}
-	}
-}
-
-func TestNewFormatFunctionsWaitForAllMembers(t *testing.T) {
-	for _, rule := range []string{
-		`{"cel": "!format.uuid().validate(newText).hasValue()"}`,
-		`{"checks": [{"cel": "!format\n.uuid().validate(newText).hasValue()"}]}`,
-		`{"schema": {"x-kubernetes-validations": [{"rule": "!format // an ID\n\t.\u0075uid().validate(self).hasValue()"}]}}`,
-	} {
-		if checkFormatFunctions([]byte(rule), 7) == nil || checkFormatFunctions([]byte(rule), feature.Newest) != nil {
-			t.Errorf("%s must need level 8", rule)
-		}
-	}
-	if err := checkFormatFunctions([]byte(`{"schema": {"description": "in any format. date (UTC)"}}`), 7); err != nil {
-		t.Error(err)
 	}
 }
 

@@ -230,7 +230,7 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.NATS.Stream }, parse.Name)},
 	{"nats.max_bytes", "1GiB", "size of that stream, after which the oldest messages are deleted",
 		into(func(c *Config) *int64 { return &c.NATS.MaxBytes }, parse.Size)},
-	{"nats.account_streams", "confirmed", "give each account its own stream: true, false, spaces, or confirmed or auto, which wait for 'grove member upgrade'",
+	{"nats.account_streams", "confirmed", "give each account its own stream: true, false or spaces; confirmed and auto mean true",
 		into(func(c *Config) *string { return &c.NATS.AccountStreams }, parse.OneOf("confirmed", "auto", "true", "false", "spaces"))},
 	{"nats.account_max_bytes", "64MiB", "size of each stream that an account has for itself, at most nats.max_bytes",
 		into(func(c *Config) *int64 { return &c.NATS.AccountMaxBytes }, parse.Size)},

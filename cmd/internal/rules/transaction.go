@@ -149,9 +149,3 @@ func isTooLarge(err error) bool {
 	refusal, explained := errors.AsType[*sdk.Refusal](err)
 	return errors.Is(err, sdk.CodeBadArguments) && (!explained || strings.HasPrefix(refusal.Reason, "the request is too large"))
 }
-
-// NeedsLevel reports whether the server has refused a rule because of the feature level.
-func NeedsLevel(err error) bool {
-	refusal, explained := errors.AsType[*sdk.Refusal](err)
-	return explained && strings.HasPrefix(refusal.Reason, admit.NeedsLevel)
-}

@@ -20,7 +20,6 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/natsport"
 	"github.com/grove-coordination/grove/cmd/internal/server/profiling"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
-	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -99,14 +98,6 @@ func (b *backend) natsConsumers(c *config.NATS) *natsconsumers.Client {
 		return nil
 	}
 	return natsconsumers.New(b.relay.DialConsumers)
-}
-
-// checkNATSGenerations returns an error if the feature level is too low to replace the NATS cluster.
-func checkNATSGenerations(node *core.Node) error {
-	if level := node.Level(); level < core.NATSGenerationsLevel {
-		return fmt.Errorf("the cluster has feature level %d, and needs %d", level, core.NATSGenerationsLevel)
-	}
-	return nil
 }
 
 // natsSpec describes the process of the NATS frontend, which is this executable again. relay and keys may be nil. memory

@@ -50,6 +50,4 @@ func (r AccessRequest) describe() (operation, details string) {
 type AccessResult struct {
 	Reply    access.Reply
 	Outdated bool // the change has ended or changed the login of the session that asked for it
-
-	Orphans []string // see accounts.Outcome
 }

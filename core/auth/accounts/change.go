@@ -60,8 +60,6 @@ type Outcome struct {
 
 	RemovedSpace *access.Space // the caller deletes its rules
 	DropsRoot    bool          // and also its root, which every user could change without the roles
-
-	Orphans []string // below feature.PasswordLogins: the tokens whose password has ended, which the member must revoke
 }
 
 // edit is one change in progress. Each step first checks everything, and only then changes the table.
@@ -117,7 +115,7 @@ func (e *edit) request(r *access.Request) *access.Error {
 		return err
 	}
 	if e.at.Level.Has(feature.AccessGuards) {
-		if err := CheckGuard(e.Table, e.at.Nodes, &e.caller, r); err != nil {
+		if err := checkGuard(e.Table, e.at.Nodes, &e.caller, r); err != nil {
 			return err
 		}
 	}

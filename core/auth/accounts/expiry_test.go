@@ -169,17 +169,13 @@ func TestTokensEndWithTheirPassword(t *testing.T) {
 	}
 }
 
-// A member of release 0.9.0 keeps the tokens when it applies a new password, so this release must keep them too.
-func TestApplyOnlyNamesTheTokensOfAPasswordAtLevel7(t *testing.T) {
+// Release 0.9.0 has kept the tokens when it applied a new password, so a replay of its log must keep them too.
+func TestReplayKeepsTheTokensOfAPasswordAtLevel7(t *testing.T) {
 	s := newStory(t)
 	s.at.Level = 7
 	login := s.token(s.as("ann"), access.Request{Comment: access.LoginComment + "host"})
-	change := Change{Request: &access.Request{Do: access.ChangeAccount, Name: "ann", Password: hash, KeepOld: 9000}}
-	if got := s.table.Apply(s.at, super, change.Encode()); len(got.Orphans) > 0 || !strings.Contains(got.Reply.Warning, "outlast") {
-		t.Errorf("with an overlap: %+v", got)
-	}
-	change.Request.KeepOld = 0
-	if got := s.table.Apply(s.at, super, change.Encode()); len(got.Orphans) != 1 || !s.table.Valid(login) {
-		t.Errorf("without an overlap: %+v, and the token is valid: %v", got, s.table.Valid(login))
+	s.must(super, access.Request{Do: access.ChangeAccount, Name: "ann", Password: hash})
+	if !s.table.Valid(login) {
+		t.Error("the token has ended with the password")
 	}
 }

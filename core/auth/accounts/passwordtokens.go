@@ -38,30 +38,23 @@ func (e *edit) usesPassword(name string) bool {
 // endTokensOfPassword makes the password that a request replaces or removes the parent of its tokens, so Table.putAccount
 // drops them with that password. It warns of the tokens whose clients cannot just log in again.
 func (e *edit) endTokensOfPassword(a *account, r *access.Request) {
-	if a == nil || len(a.Passwords) == 0 || r.Password == nil && !r.NoPassword {
+	if a == nil || len(a.Passwords) == 0 || r.Password == nil && !r.NoPassword || !e.at.Level.Has(feature.PasswordLogins) {
 		return
 	}
-	advice, names := "tokens end with the old password, so give their clients new tokens", []string{}
+	var names []string
 	for _, id := range slices.Sorted(maps.Keys(e.tokensOf[a.Name])) {
 		k := *e.tokens[id]
 		if !k.isOfCurrentPassword() {
 			continue
 		}
-		outlasts := false
-		switch {
-		case e.at.Level.Has(feature.PasswordLogins):
-			k.Parent, k.Expires = a.Passwords[0].Credential, min(k.Expires, e.at.Time+r.KeepOld)
-			e.putToken(&k)
-		case r.KeepOld == 0:
-			e.Orphans = append(e.Orphans, id)
-		default:
-			advice, outlasts = "without 'grove member upgrade', tokens outlast the old password, so run 'grove token revoke ID'", true
-		}
-		if outlasts || !k.isOfLogin() {
+		k.Parent, k.Expires = a.Passwords[0].Credential, min(k.Expires, e.at.Time+r.KeepOld)
+		e.putToken(&k)
+		if !k.isOfLogin() {
 			names = append(names, strings.TrimSuffix(fmt.Sprintf("%s (%q)", id, k.Comment), ` ("")`))
 		}
 	}
 	if len(names) > 0 {
-		e.warn(fmt.Sprintf("%s (%d in all): %.600s", advice, len(names), strings.Join(names, ", ")))
+		e.warn(fmt.Sprintf("tokens end with the old password, so give their clients new tokens (%d in all): %.600s",
+			len(names), strings.Join(names, ", ")))
 	}
 }

@@ -35,8 +35,8 @@ func (q *query) answerReview(server Server) *access.Error {
 	return nil
 }
 
-// CheckGuard refuses a request whose guard is out of date.
-func CheckGuard(t *Table, nodes *tree.Tree, c *access.Caller, r *access.Request) *access.Error {
+// checkGuard refuses a request whose guard is out of date.
+func checkGuard(t *Table, nodes *tree.Tree, c *access.Caller, r *access.Request) *access.Error {
 	if r.Guard == "" || r.Guard == t.effectsOf(nodes, c, r).Guard {
 		return nil
 	}

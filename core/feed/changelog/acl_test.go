@@ -23,13 +23,10 @@ func longACL(team int) (acl []sdk.ACL) {
 func TestBlockLimitsTheACLsOfATransaction(t *testing.T) {
 	const changes = 2000
 	for _, c := range []struct {
-		nodes            int
-		shared, complete bool
-	}{{2, false, false}, {2, true, true}, {200, true, false}} {
+		nodes    int
+		complete bool
+	}{{2, true}, {200, false}} {
 		var e encoder
-		if c.shared {
-			e.numbers = make(map[*sdk.ACL]int)
-		}
 		var acls [][]sdk.ACL
 		for i := range c.nodes {
 			acls = append(acls, longACL(i))

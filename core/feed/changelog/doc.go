@@ -44,5 +44,5 @@
 //	change       kind; flags; version; path; data; then what the flags announce: owner, previous data, nine revisions, ACL
 //	ACL          number of entries, 0 if unknown; of each the permissions, scheme and id. It holds for the private changes
 //	             from this one on. For the change of an ACL it has the new entries, an empty one, and the former.
-//	             From feature level 8 on, another flag announces the number of an earlier ACL of the block instead, from 0.
+//	             From release 0.10.0 on, another flag announces the number of an earlier ACL of the block instead, from 0.
 package changelog

@@ -36,8 +36,7 @@ type encoder struct {
 
 	written  int   // the number of ACLs in the block
 	aclBytes int64 // of these ACLs
-	// numbers finds an ACL of the block by its first entry, because the tree shares equal ACLs. It is nil without
-	// feature.SharedACLs.
+	// numbers finds an ACL of the block by its first entry, because the tree shares equal ACLs.
 	numbers map[*sdk.ACL]int
 }
 
@@ -119,9 +118,10 @@ func (e *encoder) appendACL(b []byte, flags int, acl []sdk.ACL) []byte {
 			return binary.AppendUvarint(b, uint64(number))
 		} else if e.aclBytes > e.head.size+maxACLBytes {
 			return e.appendACL(b, flags, nil)
-		} else if e.numbers != nil {
-			e.numbers[&acl[0]] = e.written
+		} else if e.numbers == nil {
+			e.numbers = make(map[*sdk.ACL]int)
 		}
+		e.numbers[&acl[0]] = e.written
 	}
 	e.acl, e.written, e.aclBytes = acl, e.written+1, e.aclBytes+tree.ACLBytes(acl)
 	b[flags] |= flagACL

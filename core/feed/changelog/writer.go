@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed/blockfiles"
-	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -147,9 +146,6 @@ func (w *writer) begin(s *fsm.State) bool {
 		return false // the old files go first
 	}
 	w.encoder.reset(w.written)
-	if s.Level.Has(feature.SharedACLs) {
-		w.encoder.numbers = make(map[*sdk.ACL]int)
-	}
 	return w.reached != nil || s.Feed.BytesAfter(w.written.zxid) >= w.blockSize
 }
 
@@ -157,7 +153,7 @@ func (w *writer) begin(s *fsm.State) bool {
 func (w *writer) take(s *fsm.State) int {
 	after := max(w.encoder.head.after.zxid, w.encoder.last.Zxid)
 	count := s.Feed.Continue(after, w.taken[:])
-	if !w.cfg.Details && s.Level.Has(feature.SingleValues) {
+	if !w.cfg.Details {
 		dropArchived(s.Tree, w.taken[:count])
 	}
 	w.acls = w.acls[:0]

@@ -11,7 +11,6 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/feed/blockfiles"
 	"github.com/grove-coordination/grove/core/replica/question"
-	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/core/state/store"
 	"github.com/grove-coordination/grove/core/state/tree"
@@ -237,7 +236,7 @@ func (k *Archive) follow(s *fsm.State, root sdk.KeyRoot, revision int64) {
 		}
 		h.mzxid, h.retained = stat.Mzxid, retention.Compacted
 	}
-	h.space, h.defers = spaceOf(s, root), s.Level.Has(feature.SingleValues)
+	h.space = spaceOf(s, root)
 	k.skipTo(h, revision)
 	if h.retained > h.compacted && h.retained <= revision {
 		h.compacted = h.retained

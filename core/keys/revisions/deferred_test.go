@@ -19,7 +19,7 @@ func TestWrongDeferredValueCountsAsDamage(t *testing.T) {
 	written := bytes.Repeat([]byte("a"), 300)
 	for _, inTree := range [][]byte{written, bytes.Repeat([]byte("b"), 300)} {
 		b := newBench(t, minBlock, 0)
-		b.cfg.Store, b.history.defers = store.New(feed.Limits{}), true
+		b.cfg.Store = store.New(feed.Limits{})
 		b.roots = map[sdk.KeyRoot]*history{"/keys": b.history}
 		b.cfg.Store.Update(func(m *fsm.Machine) {
 			for i, op := range []sdk.Op{
@@ -49,7 +49,7 @@ func TestReplayOfDeferredValuesHasLinearCost(t *testing.T) {
 	name := func(i int) string { return fmt.Sprintf("/%04d", i) }
 	value := func(i int) []byte { return fmt.Appendf(nil, "%*d", size, i) }
 	b := newBench(t, 16<<10, 0)
-	b.cfg.Store, b.history.defers = store.New(feed.Limits{}), true
+	b.cfg.Store = store.New(feed.Limits{})
 	b.roots = map[sdk.KeyRoot]*history{"/keys": b.history}
 	for i := range count {
 		b.write(value(i), name(i))

@@ -41,7 +41,7 @@
 //	event  revision; key; the value after it; the value before it
 //	value  writes; unless that is 0: created, modified, lease and data
 //
-// From feature level 8 on, the value after an event may have 0 for modified. Its data is then the CRC-32C of the real data.
+// From release 0.10.0 on, the value after an event may have 0 for modified. Its data is then the CRC-32C of the real data.
 //
 // The files named *.index have the leaves of one summary each, compressed and encrypted like a block. Only the process that
 // has written one can read it. A start deletes them.

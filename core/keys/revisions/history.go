@@ -31,7 +31,6 @@ type history struct {
 	space     string // that has the root, or ""
 	mzxid     int64  // of the root's data, from which retained was read
 	retained  int64  // the Compacted of that data; it counts when the root has reached it
-	defers    bool   // the cluster has feature.SingleValues
 
 	blocks    []*block // both their starts and their ends ascend
 	index     *index
@@ -125,7 +124,7 @@ func (h *history) addPart(at position, zxid int64, events []sdk.KeyEvent, last b
 		b.excess = size > hugeTransaction*blockSize
 		size -= len(b.page.content)
 		for ; len(events) > 0 && len(b.page.content) < blockSize; at.part++ {
-			b.page.add(at, &events[0], h.defers && len(events[0].Key.Data) > blockSize/deferredPerBlock)
+			b.page.add(at, &events[0], len(events[0].Key.Data) > blockSize/deferredPerBlock)
 			events = events[1:]
 		}
 		done = len(events) == 0

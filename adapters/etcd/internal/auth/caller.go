@@ -138,7 +138,7 @@ func (c *Caller) withFrontend() []sdk.Identity {
 }
 
 // currentSessions returns the sessions that have those identities. Those of an anonymous caller are store.Anonymous, unless
-// the root is private: there it needs no shared lease, and below feature level 8 the frontend's identity would let it write.
+// the root is private: there it needs no shared lease.
 func (c *Caller) currentSessions(ctx context.Context) (*store.Sessions, error) {
 	if c.actsAlone() {
 		return c.alone, nil

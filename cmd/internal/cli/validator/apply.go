@@ -169,8 +169,7 @@ func (a *application) warn(out *cli.Output, p *rules.Plan) {
 
 func (a *application) commit(ctx context.Context, env *cli.Env, c *client.Client, p *rules.Plan) error {
 	defer noteSlowWrite(env.Out)()
-	// A new cluster raises its feature level a moment after it opens the first sessions.
-	err := env.Conn.AwaitStart(ctx, rules.NeedsLevel, func() error { return p.Apply(ctx, c, a.split) })
+	err := p.Apply(ctx, c, a.split)
 	if err != nil || p.From.Space != "" { // roles protect the rules of a space, and no ACL
 		return err
 	}

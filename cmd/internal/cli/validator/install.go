@@ -129,17 +129,16 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 
 // commit stores the rule, and waits until the members are ready.
 func (in *installation) commit(ctx context.Context, env *cli.Env, c *client.Client, r candidate) error {
-	// A new cluster raises its feature level a moment after it opens the first sessions.
-	if err := env.Conn.AwaitStart(ctx, rules.NeedsLevel, func() error {
-		defer noteSlowWrite(env.Out)()
-		return in.vetting.run(ctx, env.Out, c, func() error {
-			rule, err := r.build()
-			if err != nil {
-				return err
-			}
-			return retry.IfLost(ctx, func() error { return rules.Install(ctx, c, rules.Named{Name: r.name, Rule: rule}, r.module) })
-		})
-	}); err != nil {
+	written := noteSlowWrite(env.Out)
+	err := in.vetting.run(ctx, env.Out, c, func() error {
+		rule, err := r.build()
+		if err != nil {
+			return err
+		}
+		return retry.IfLost(ctx, func() error { return rules.Install(ctx, c, rules.Named{Name: r.name, Rule: rule}, r.module) })
+	})
+	written()
+	if err != nil {
 		return withoutPath(err)
 	}
 	if r.module != nil {

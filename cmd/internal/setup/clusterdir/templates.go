@@ -79,7 +79,7 @@ func (f *Folder) configText(m Member, founders, join roster) []byte {
 		list(founders, func(m Member) string { return m.ID + "=" + m.peerAddress() }), list(join, Member.peerAddress), m.Address(m.Ports.ZooKeeper),
 		m.listenAddress(m.Ports.NATS), m.Replicated)
 	if m.AccountStreams {
-		text = append(text, "  account_streams: auto\n"...) // not true, because the cluster may restore the backup of an older one
+		text = append(text, "  account_streams: auto\n"...)
 	}
 	text = append(text, etcdSection...)
 	if m.Ports.Etcd == 0 {

@@ -26,13 +26,6 @@ func checkCost(env *cel.Env, checked *cel.Ast, fuel uint64) error {
 	return checkEstimate(env, checked, smallParts{}, fuel)
 }
 
-// NeedsLevel8 reports whether an expression fits its fuel only by the estimate that members have from feature level 8 on.
-func NeedsLevel8(text string, fuel uint64) bool {
-	s, err := level4.check(text, cel.BoolType)
-	fuel = cmp.Or(fuel, defaultFuel)
-	return err == nil && checkEstimate(s.env, s.checked, smallData{}, fuel) != nil && checkCost(s.env, s.checked, fuel) == nil
-}
-
 func checkEstimate(env *cel.Env, checked *cel.Ast, sizes cost.Estimator, fuel uint64) error {
 	estimate, err := env.EstimateCost(checked, sizes)
 	if err == nil && estimate.Max > fuel {
