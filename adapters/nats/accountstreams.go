@@ -47,26 +47,6 @@ func (f *Frontend) listStreamIDs(ctx context.Context) (ids []int64) {
 	return ids
 }
 
-// wakeForAccountStreams ends the rest of the embedded server when an account has a stream, so that its first client finds
-// it filled.
-func (f *Frontend) wakeForAccountStreams(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var waiting sync.WaitGroup
-	waiting.Go(func() {
-		var all sdk.Streams
-		for err := error(nil); err == nil && len(all.List) == 0; {
-			all, err = f.whole.AwaitStreams(ctx, all.Version) // after a lasting error, the first client wakes it
-			if errors.Is(err, sdk.ErrNotServing) && sleep.For(ctx, jsapi.MinRetryDelay) {
-				err = nil
-			}
-		}
-		if len(all.List) > 0 {
-			f.activator.use()
-		}
-	})
-	return func() { cancel(); waiting.Wait() }
-}
-
 // startAccountStreams starts to keep the streams of accounts, if the embedded server has JetStream. The context that it
 // returns ends when a standalone server has failed to store them for too long.
 func (f *Frontend) startAccountStreams(ctx context.Context, b *broker) (watched context.Context, stop func()) {
@@ -91,7 +71,7 @@ func (f *Frontend) startAccountStreams(ctx context.Context, b *broker) (watched 
 	running.Go(func() { f.keepCheckingDebts(watched, b) })
 	running.Go(func() {
 		select {
-		case <-f.activator.released: // the declarations wait until their consumers exist
+		case <-f.activator.released.wait(): // the declarations wait until their consumers exist
 			f.consumers.Names.Run(watched, b.js)
 		case <-watched.Done():
 		}

@@ -57,6 +57,11 @@ func (f *Frontend) connect(ctx context.Context, member *cluster.Member) (*broker
 
 // embed starts the embedded server, through the member if there is one, and opens both connections to it.
 func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker, err error) {
+	if member != nil {
+		if err := member.FinishStop(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if err := f.prepareStore(); err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
@@ -57,17 +58,42 @@ func (f *Frontend) keepBucketConsumers(b *broker) func(context.Context, *jetstre
 	}
 }
 
-// wakeForSavedConsumers ends the rest of the shared stream if it has had durable consumers. The reader of a push consumer
-// only subscribes after a restore, and sends no request that would wake the stream.
+// wakeForSavedConsumers starts JetStream if the tree has durable consumers, and the shared stream if they are its own. The
+// reader of a push consumer only subscribes after a restore, and sends no request.
 func (f *Frontend) wakeForSavedConsumers(ctx context.Context, b *broker) (stop func()) {
+	if f.activator == nil {
+		return func() {}
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	var reading sync.WaitGroup
 	reading.Go(func() {
-		if f.durables(b).HasShared(ctx, f.settings.Stream) {
+		if b.cluster == nil && len(f.listStreamIDs(ctx)) == 0 { // a single server without NATS clients opens no session
+			select {
+			case <-f.activator.visited.wait():
+			case <-ctx.Done():
+				return
+			}
+		}
+		shared, ofAccounts, err := f.savedConsumers(ctx, b)
+		for delay := jsapi.MinRetryDelay; err != nil && sleep.For(ctx, delay); delay = min(2*delay, jsapi.MaxRetryDelay) {
+			shared, ofAccounts, err = f.savedConsumers(ctx, b)
+		}
+		if shared && f.activator.StreamRests() {
 			f.activator.request()
+		} else if ofAccounts {
+			f.activator.use()
 		}
 	})
 	return func() { cancel(); reading.Wait() }
+}
+
+// savedConsumers reports whether the tree has consumers of the shared stream, and of the streams of accounts.
+func (f *Frontend) savedConsumers(ctx context.Context, b *broker) (shared, ofAccounts bool, err error) {
+	streams, err := f.whole.AwaitStreams(ctx, 0)
+	if err != nil && !errors.Is(err, sdk.CodeNoAuth) { // a plugin without the grant streams has none
+		return false, false, err
+	}
+	return f.durables(b).Saved(ctx, f.settings.Stream, streams.List)
 }
 
 // startListings starts to answer the server's questions for consumers, if the settings ask for that. The other end is in

@@ -24,27 +24,45 @@ import (
 // at the handover, because the fill ends no later than what they have got (cluster.Login.Advance). They hear none twice,
 // because the stream's publisher stores quietly what the ledger has (activator.NoteSent).
 
-// directPublisher publishes without the stream, for one run of the embedded server.
+// directPublisher publishes without the stream, for one run of the embedded server. One goroutine starts and stops it.
 type directPublisher struct {
 	*Frontend
 	host   sdk.Host
 	broker *broker
+
+	cancel  context.CancelFunc // nil before start
+	running sync.WaitGroup
 }
 
-// start publishes whenever it is this member's turn, until stop is called. Stop may be called again.
-func (d directPublisher) start(ctx context.Context) (stop func()) {
+// start publishes whenever it is this member's turn, until ctx ends or stop is called. A second call does nothing.
+func (d *directPublisher) start(ctx context.Context) {
+	if d.cancel != nil {
+		return
+	}
 	d.standby.Store(true)
-	d.setReady(d.broker.address(), nil)
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() { d.run(ctx) })
-	return func() { cancel(); running.Wait() }
+	ctx, d.cancel = context.WithCancel(ctx)
+	d.running.Go(func() { d.run(ctx) })
 }
 
-func (d directPublisher) run(ctx context.Context) {
+// stop returns when the last batch is sent. It may be called at any time, and again.
+func (d *directPublisher) stop() {
+	if d.cancel != nil {
+		d.cancel()
+		d.running.Wait()
+	}
+}
+
+func (d *directPublisher) run(ctx context.Context) {
 	c := d.broker.cluster
-	standby := cluster.Standby{Ready: func(other string) { d.standBy(d.broker.address(), other) }, Stalled: d.report, Timeout: d.healthTimeout}
-	for ctx.Err() == nil && (c == nil || c.AwaitLead(ctx, standby)) {
+	if c != nil {
+		defer c.Volunteer()()
+	}
+	select {
+	case <-d.activator.expected.wait():
+	case <-ctx.Done():
+	}
+	standBy := func(other string) { d.standBy(d.broker.address(), other) }
+	for ctx.Err() == nil && (c == nil || c.AwaitTurn(ctx, standBy)) {
 		d.activator.arrive() // the publisher of the stream waits until no member has a login
 		var err error
 		if c == nil {
@@ -54,7 +72,7 @@ func (d directPublisher) run(ctx context.Context) {
 		}
 		d.direct.Store(false)
 		d.standby.Store(true)
-		if ctx.Err() == nil && !errors.Is(err, cluster.ErrNotLeader) {
+		if ctx.Err() == nil && !errors.Is(err, cluster.ErrNoLease) {
 			d.report(err)
 			sleep.For(ctx, jsapi.MaxRetryDelay)
 		}
@@ -62,7 +80,7 @@ func (d directPublisher) run(ctx context.Context) {
 }
 
 // publish publishes until ctx ends or something fails. A standalone server has no lease.
-func (d directPublisher) publish(ctx context.Context, lease *cluster.Lease) error {
+func (d *directPublisher) publish(ctx context.Context, lease *cluster.Lease) error {
 	first := d.activator.FirstLogin()
 	if lease != nil {
 		first = lease.First
@@ -80,7 +98,7 @@ func (d directPublisher) publish(ctx context.Context, lease *cluster.Lease) erro
 	sender := publisher.NewPipeSender(pipe)
 	announce := func(at message.Position, empty bool) (err error) {
 		if lease != nil {
-			err = lease.Announce(sender, at, empty)
+			err = lease.Announce(ctx, sender, at, empty)
 		}
 		if err == nil {
 			d.activator.NoteSent(at)
@@ -96,11 +114,11 @@ func (d directPublisher) publish(ctx context.Context, lease *cluster.Lease) erro
 	})
 }
 
-// position returns where the last publisher has stopped, or else the place of the first login. It waits until this member
-// has come that far.
-func (d directPublisher) position(ctx context.Context, first *cluster.Login) (message.Position, error) {
+// position returns where the last publisher has stopped, or the place of the first login if that is later. It waits until
+// this member has come that far.
+func (d *directPublisher) position(ctx context.Context, first *cluster.Login) (message.Position, error) {
 	sent := d.activator.Sent()
-	if sent != (message.Position{}) {
+	if sent != (message.Position{}) && (first == nil || sent.ResumeAfter() >= first.Zxid) {
 		_, err := backlog.End(ctx, backlog.Config{Host: d.host, Until: sent.Zxid})
 		return sent, err
 	}
@@ -108,8 +126,8 @@ func (d directPublisher) position(ctx context.Context, first *cluster.Login) (me
 	if err != nil {
 		return sent, err
 	}
-	if !c.Before.IsZero() && c.Before.Before(d.activator.opened) { // an earlier process may have published these changes
-		c.Before = d.activator.opened
+	if opened := *d.activator.opened.Load(); !c.Before.IsZero() && c.Before.Before(opened) { // these may have been published
+		c.Before = opened
 	}
 	zxid, err := backlog.End(ctx, c)
 	return message.After(zxid), err

@@ -34,9 +34,9 @@
 //     stream's last message, and stores every change once and in order. Package leader chooses the member that leads an
 //     embedded stream. For an external server, the members compete for a lock of package treeclient (publish.go).
 //  2. These subscribers hear what that publisher sends to the stream. With [Settings.Rest] there is no such stream until a
-//     client uses it (rest.go), and one member sends only what they subscribe to (direct.go). It sleeps in package
-//     fanout while other nodes change. At the first use, package backlog fills the stream through package restore, while
-//     package hold keeps the JetStream requests waiting.
+//     client uses it, and Grove's leader sends only what they subscribe to (direct.go). It sleeps in package fanout while
+//     other nodes change. At the first use, package backlog fills the stream through package restore, while package hold
+//     keeps the JetStream requests waiting.
 //  3. Package kv runs beside that publisher, reads only its subtree's changes, and stores only the present values.
 //  4. At the client's own member, package views reads with the login's rights. It publishes into the login account, and
 //     answers the requests to follow. While nothing that it wants changes, it sleeps in package fanout, which watches the
@@ -55,6 +55,8 @@
 // # The NATS server
 //
 //   - Package embedded runs it, and package store checks, repairs and converts its files.
+//   - With [Settings.Rest], its JetStream is off until a client sends it a request (rest.go, activator.go), and stops after
+//     its last consumer (unused.go). Only ways 1, 3 and 5 need it.
 //   - Package cluster joins the members' servers into one NATS cluster, and package relay carries their connections.
 //   - Package failover shortens the consumers' pause when a member goes. Package outage says when clients must leave one.
 //   - Package health checks that changes reach the stream and its copies. Package consumers monitors and removes consumers.

@@ -81,7 +81,9 @@ type Frontend struct {
 	accountStreams accountstreams.Keeper
 	serving        atomic.Pointer[broker] // nil until the clients reach the stream, or that rests
 	eraser         eraser.Eraser
+	jetStreamUse   jetStreamUse
 	standby        atomic.Bool    // another server publishes
+	failedFills    atomic.Int32   // in a row, because the change log has dropped changes meanwhile
 	resting        atomic.Bool    // the shared stream has rested, and is not filled yet
 	direct         atomic.Bool    // this server publishes without that stream
 	repairDue      chan error     // gets the damage for which the embedded server must stop
@@ -192,7 +194,6 @@ func (f *Frontend) keepServing(ctx context.Context, host sdk.Host) error {
 	defer f.startConsumerMonitor(ctx)()
 	if f.activator = f.openActivator(host); f.activator != nil {
 		defer f.activator.Close()
-		defer f.wakeForAccountStreams(ctx)()
 	}
 	var member *cluster.Member // nil if the embedded server never joins others
 	if f.settings.Relay != "" {
@@ -211,6 +212,9 @@ func (f *Frontend) keepServing(ctx context.Context, host sdk.Host) error {
 			f.log.Warn("NATS is stopped on this member until its pause ends", "reason", err)
 		case errors.Is(err, embedded.ErrStalled):
 			f.log.Warn("the embedded NATS server is restarted, because it does not store messages", "error", err)
+		case errors.Is(err, cluster.ErrUnused):
+			f.log.Info("the embedded NATS server is restarted without JetStream", "reason", err)
+			f.returnToRest()
 		case errors.Is(err, errOutdated):
 			f.log.Info("the embedded NATS server is restarted", "reason", err)
 		case errors.Is(err, store.ErrDamaged):
@@ -270,7 +274,9 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		return err
 	}
 	defer stopFindings()
-	if err := f.wake(ctx, member, b); err != nil {
+	direct := &directPublisher{Frontend: f, host: host, broker: b}
+	defer direct.stop()
+	if err := f.wake(ctx, member, b, direct); err != nil {
 		return err
 	}
 	if member != nil {
@@ -278,14 +284,17 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		ctx, stopWatching = member.Watch(ctx, b.cluster, f.stallDetector())
 		defer stopWatching()
 	}
-	err = f.ensureStream(ctx, host, member, b, func() {}) // the publisher repeats a failed fill
+	err = f.ensureStream(ctx, host, member, b, direct.stop) // the publisher repeats a failed fill
 	f.serving.Store(b)
 	defer f.serving.Store(nil)
 	ctx, stopAccountStreams := f.startAccountStreams(ctx, b)
 	defer stopAccountStreams()
+	ctx, stopCounting := f.untilUnused(ctx, member, b)
+	defer stopCounting()
 	if errors.Is(err, cluster.ErrStreamRests) {
-		f.restStream(ctx, host, member, b)
+		f.restStream(ctx, host, member, b, direct)
 	}
+	direct.stop()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

@@ -345,14 +345,9 @@ func (h startingHost) AwaitStreams(context.Context, uint64) (sdk.Streams, error)
 func TestAdapterAsksAStartingMemberAgainForItsStreams(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		host := startingHost{until: time.Now().Add(time.Second)}
-		f := &Frontend{whole: host, activator: newActivator(host, nil)}
-		defer f.wakeForAccountStreams(t.Context())()
+		f := &Frontend{whole: host}
 		if ids := f.listStreamIDs(t.Context()); !slices.Equal(ids, []int64{7}) {
 			t.Errorf("the streams are %v", ids)
-		}
-		time.Sleep(time.Second)
-		if isOpen(f.activator.used) {
-			t.Error("the embedded server still rests")
 		}
 	})
 }

@@ -43,7 +43,7 @@ func (f *Frontend) serverConfig() embedded.Config {
 		c.LocalRequest = c.Service + subscriptions.Request
 	}
 	if f.activator != nil {
-		c.Hold, c.LoggedIn, c.Rest = true, f.activator.arrive, !cluster.HasStandaloneStreams(c.StoreDir)
+		c.Hold, c.LoggedIn, c.Rest = true, f.activator.logIn, !cluster.HasStandaloneStreams(c.StoreDir)
 	}
 	if f.store != nil {
 		c.Shortened = f.store.Shortened
@@ -131,6 +131,7 @@ func (f *Frontend) newViews(server *embedded.Server) embedded.Accounts {
 	c.Subscriptions = f.subscriptionConfig(message.ShowAll)
 	if f.consumers != nil {
 		c.Durables = f.durablesOf(server, server.NATS.ClusterName() == "")
+		c.UseJetStream = f.activator.use
 	}
 	if c.Following.Details = s.Details; s.Snapshot {
 		c.Snapshots = new(f.snapshotConfig(nil, message.ShowAll))

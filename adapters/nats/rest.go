@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -14,16 +12,16 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/hold"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
-	"github.com/grove-coordination/grove/adapters/nats/internal/leader"
-	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// With Settings.Rest, an embedded server that has never had a client only listens. Its first client turns JetStream on,
-// and the shared stream rests on until a client asks for it. The change log keeps the changes meanwhile, and the stream is
-// filled from it.
+// With Settings.Rest, JetStream is off until a client sends it a request, or the tree has saved consumers. The shared stream
+// rests on until a client asks for that stream. The change log keeps the changes meanwhile, and the stream is filled from it.
+
+// maxFailedFills is how many fills a short change log may overtake, before the stream begins with only a gap and a snapshot.
+const maxFailedFills = 2
 
 // clockSkew is how far the leader's clock may be behind, so that a change after a login is not taken for an earlier one.
 const clockSkew = 5 * time.Second
@@ -48,32 +46,29 @@ func (f *Frontend) openActivator(host sdk.Host) *activator {
 			return backlog.Survey(ctx, c)
 		},
 	})
-	if !f.settings.Rest || f.settings.KV != "" {
+	if !f.settings.mayRest() {
 		l.WakeStream()
 	}
 	return l
 }
 
-// wake waits until any member has a client, and then turns JetStream on. It may return the reason for a restart instead.
-func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) error {
+// wake publishes directly until any member needs JetStream, and then turns it on. It may return the reason for a restart
+// instead.
+func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker, direct *directPublisher) error {
 	if f.activator == nil {
 		return nil
 	}
-	if b.server.IsResting() && f.activator.isResting() {
+	if b.server.IsResting() && !f.activator.used.isSet() && !cluster.HasStandaloneStreams(f.settings.StoreDir) {
 		if !f.resting.Swap(true) {
-			f.log.Info("NATS is idle until its first client")
+			f.log.Info("JetStream is off until a NATS client uses it")
 		}
+		f.jetStreamUse.onRequest = true
 		f.setReady(b.address(), nil) // also while the stream is filled
-		if member == nil {
-			select {
-			case <-f.activator.used:
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
-		} else if err := member.Rest(ctx, b.cluster, f.activator.used); err != nil {
+		direct.start(ctx)
+		if err := f.rest(ctx, member, b); err != nil {
 			return err
 		}
-		f.log.Info("NATS is in use")
+		f.log.Info("JetStream is in use, and starts")
 	}
 	if f.activator.use(); member != nil {
 		return member.Wake(ctx, b.server, b.cluster)
@@ -81,18 +76,31 @@ func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) 
 	return b.server.Wake()
 }
 
+// rest returns nil when any member needs JetStream.
+func (f *Frontend) rest(ctx context.Context, member *cluster.Member, b *broker) error {
+	defer f.wakeForSavedConsumers(ctx, b)()
+	if member != nil {
+		return member.Rest(ctx, b.cluster, f.activator.used.wait())
+	}
+	select {
+	case <-f.activator.used.wait():
+	case <-ctx.Done():
+	}
+	return context.Cause(ctx)
+}
+
 // restStream publishes without the shared stream until a client has asked for it and it is filled, or until ctx ends.
-func (f *Frontend) restStream(ctx context.Context, host sdk.Host, member *cluster.Member, b *broker) {
+func (f *Frontend) restStream(ctx context.Context, host sdk.Host, member *cluster.Member, b *broker, direct *directPublisher) {
 	f.resting.Store(true)
 	b.server.StreamAccounts().Moved.Store(true)
 	f.log.Info("the shared NATS stream is idle until a client uses it; the streams of accounts do not need it")
-	stop := directPublisher{f, host, b}.start(ctx)
-	defer stop()
+	f.setReady(b.address(), nil)
+	direct.start(ctx)
 	defer f.wakeForSavedConsumers(ctx, b)()
 	select {
-	case <-f.activator.needed:
+	case <-f.activator.needed.wait():
 		f.log.Info("the shared NATS stream is in use, and is filled from the change log")
-		_ = f.ensureStream(ctx, host, member, b, stop) // the publisher repeats a failed fill
+		_ = f.ensureStream(ctx, host, member, b, direct.stop) // the publisher repeats a failed fill
 	case <-ctx.Done():
 	}
 }
@@ -159,9 +167,14 @@ func (f *Frontend) createStream(ctx context.Context, host sdk.Host, b *broker, r
 	}
 	began, config := time.Now(), spec.Config(replicas)
 	c.Signer, config.AllowBatchPublish = b.signer, true
-	if err := backlog.Fill(ctx, b.conn, config, c); err != nil {
+	err = backlog.Fill(ctx, b.conn, config, c)
+	if errors.Is(err, sdk.ErrCompacted) {
+		f.failedFills.Add(1)
+	}
+	if err != nil {
 		return err
 	}
+	f.failedFills.Store(0)
 	f.log.Info("the NATS stream is filled", "zxid", c.Until, "took", time.Since(began).Round(time.Millisecond).String())
 	return nil
 }
@@ -172,6 +185,7 @@ func (f *Frontend) backlogConfig(ctx context.Context, host sdk.Host, first *clus
 	c := backlog.Config{Host: host, Filter: f.filter, Format: s.format(f.visibility), MaxBytes: s.disk().NewStreamLimit(), NoSnapshots: !s.Snapshot}
 	c.FirstSequence, c.SubjectBytes = f.numbering.first, s.Memory/sharedSubjectShare
 	c.Turn = &f.activator.turn
+	c.OnlyGap = f.failedFills.Load() >= maxFailedFills
 	status, err := host.Status(ctx)
 	if first == nil {
 		first = &cluster.Login{Zxid: status.Zxid, Time: time.Now(), Behind: !status.Serving}
@@ -182,129 +196,4 @@ func (f *Frontend) backlogConfig(ctx context.Context, host sdk.Host, first *clus
 		c.Before = first.Time.Add(-clockSkew)
 	}
 	return c, err
-}
-
-// statusTimeout is how long the login of the first client waits for the zxid. Clients give up after 2 s.
-const statusTimeout = 500 * time.Millisecond
-
-// activator notes the first client of the embedded server and the first use of the shared stream, and holds the JetStream
-// requests until there is that stream. It outlives the restarts of the server, and implements [cluster.Activator].
-type activator struct {
-	*hold.Holder
-	host sdk.Host
-	used chan struct{} // closed when the server must no longer rest
-	use  func()        // closes it
-	turn sync.RWMutex  // see backlog.Config.Turn
-
-	opened time.Time
-	ledger *leader.Ledger
-	needed chan struct{} // closed when the shared stream must no longer rest
-	need   func()        // closes it
-
-	sentMu sync.Mutex // guards sent; it is taken after mu, whose holder may wait for the Grove server
-	sent   message.Position
-
-	mu       sync.Mutex     // guards the fields below
-	first    *cluster.Login // nil before the first client, and after Release
-	released chan struct{}  // closed by the first Release; a receiver needs no lock
-}
-
-func newActivator(host sdk.Host, ledger *leader.Ledger) *activator {
-	l := &activator{host: host, used: make(chan struct{}), opened: time.Now(), ledger: ledger, needed: make(chan struct{})}
-	l.released = make(chan struct{})
-	l.need = sync.OnceFunc(func() { close(l.needed) })
-	l.use = sync.OnceFunc(func() { close(l.used) })
-	return l
-}
-
-// arrive notes a client. Plain subscribers hear the changes after the first client's login.
-func (l *activator) arrive() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.first != nil || !isOpen(l.released) {
-		return
-	}
-	now := time.Now()
-	status, err := l.status()
-	l.first = &cluster.Login{Zxid: status.Zxid, Time: now, Behind: err != nil || !status.Serving, Limit: math.MaxInt64}
-	l.use()
-}
-
-// request notes a client's request for the shared stream, and wakes that. The fill ends before the first request.
-func (l *activator) request() {
-	l.arrive()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.first != nil && l.first.Limit == math.MaxInt64 {
-		first, sent := *l.first, l.Sent()
-		status, _ := l.status() // without one, the changes that were sent are known to be earlier
-		first.Limit = max(status.Zxid, sent.ResumeAfter())
-		l.first = &first
-	}
-	l.WakeStream()
-}
-
-func (l *activator) status() (sdk.Status, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
-	defer cancel()
-	return l.host.Status(ctx)
-}
-
-// WakeStream implements cluster.Activator.
-func (l *activator) WakeStream() {
-	l.need()
-	l.use()
-}
-
-// StreamRests implements cluster.Activator.
-func (l *activator) StreamRests() bool { return isOpen(l.needed) }
-
-// Sent implements cluster.Activator.
-func (l *activator) Sent() message.Position {
-	l.sentMu.Lock()
-	defer l.sentMu.Unlock()
-	return l.sent
-}
-
-// NoteSent implements cluster.Activator.
-func (l *activator) NoteSent(at message.Position) {
-	l.sentMu.Lock()
-	defer l.sentMu.Unlock()
-	if l.sent.Before(at) {
-		l.sent = at
-		l.ledger.NoteDirect(at)
-	}
-}
-
-// isResting reports whether no member has had a client.
-func (l *activator) isResting() bool { return isOpen(l.used) }
-
-func isOpen(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return false
-	default:
-		return true
-	}
-}
-
-// FirstLogin implements cluster.Activator.
-func (l *activator) FirstLogin() *cluster.Login {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.first.Advance(l.Sent())
-}
-
-// Release implements cluster.Activator.
-func (l *activator) Release(ctx context.Context) error {
-	if err := l.Holder.Release(ctx); err != nil {
-		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.first = nil
-	if isOpen(l.released) {
-		close(l.released)
-	}
-	return nil
 }

@@ -5,6 +5,7 @@ package nats
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	natscluster "github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -110,9 +112,9 @@ func (c *cell) caughtUpWith(other, i int) {
 	})
 }
 
-// The servers store nothing until one has a client. That client hears only later changes and keeps its connection, a
-// consumer at another member finds all, and a restart does not bring the rest back.
-func TestServersRestUntilTheFirstClient(t *testing.T) {
+// The servers store nothing until one gets a JetStream request. A plain subscriber hears only later changes and keeps its
+// connection, a consumer at another member finds all, and a restart does not bring the rest back.
+func TestServersRestUntilTheFirstRequest(t *testing.T) {
 	t.Parallel()
 	for _, shape := range []struct{ members, running int }{{1, 1}, {2, 2}, {3, 3}, {3, 2}} {
 		t.Run(fmt.Sprint(shape.running, " of ", shape.members), func(t *testing.T) {
@@ -123,17 +125,19 @@ func TestServersRestUntilTheFirstClient(t *testing.T) {
 				c.rest(i)
 			}
 			c.write("a", 10)
+			c.caughtUp(0)
+			heard := listen(t, c.url(0))
+			c.write("b", 5)
+			same(t, "the first client", heard(5), written("b", 0, 5))
 			for i := range shape.running {
 				if !c.isResting(i) {
 					t.Fatalf("server %d does not rest", i)
 				}
 			}
-			c.caughtUp(0)
-			heard := listen(t, c.url(0))
-			c.write("b", 5)
-			same(t, "the first client", heard(5), written("b", 0, 5))
 			_, consumer := durable(t, c.url(shape.running-1), "all")
 			same(t, "the second", take(t, consumer, 12), slices.Concat(written("a", 0, 10), written("b", 0, 2)))
+			c.write("c", 1)
+			same(t, "the first client", heard(1), written("c", 0, 1))
 
 			for i := range shape.running {
 				c.stop(i)
@@ -152,7 +156,7 @@ func TestServersRestUntilTheFirstClient(t *testing.T) {
 	}
 }
 
-// A member is killed while all rest. The others begin without it, and keep their first client connected.
+// A member is killed while all rest. The others keep their clients connected, also when JetStream starts without it.
 func TestServersWakeWithoutAKilledMember(t *testing.T) {
 	t.Parallel()
 	c := openCell(t)
@@ -160,17 +164,102 @@ func TestServersWakeWithoutAKilledMember(t *testing.T) {
 		c.rest(i)
 	}
 	until(t, "the routes are open", func() bool { return c.knownServers(0) == 3 && c.knownServers(1) == 3 })
-	before := []string{"", c.runOf(0), c.runOf(1)}
+	heard := listen(t, c.url(0))
 	if err := c.relays[2].Close(); err != nil {
 		t.Fatal(err)
 	}
 	c.stop(2)
-	until(t, "the others have restarted, and so forgotten it", func() bool {
-		return !slices.Contains(before, c.runOf(0)) && !slices.Contains(before, c.runOf(1)) && c.knownServers(0) == 2 && c.knownServers(1) == 2
-	})
-	heard := listen(t, c.url(0))
 	c.write("a", 3)
-	same(t, "the first client", heard(3), written("a", 0, 3))
+	same(t, "without JetStream", heard(3), written("a", 0, 3))
+	_, consumer := durable(t, c.url(1), "all")
+	same(t, "the consumer", take(t, consumer, 3), written("a", 0, 3))
+	c.write("b", 3)
+	same(t, "with JetStream", heard(3), written("b", 0, 3))
+}
+
+// A member comes while the others rest, and another one goes. No client is disconnected, and JetStream still starts.
+func TestRestingServersFollowTheMembersWithoutARestart(t *testing.T) {
+	t.Parallel()
+	f := openFleet(t, true)
+	f.prepare = func(_ string, adapter *Frontend, host sdk.Host) sdk.Host {
+		adapter.settings.Rest = true
+		return host
+	}
+	url := func(id string) (url string) {
+		until(t, id+" is ready", func() bool {
+			where, _ := f.adapters[id].Ready()
+			url, _, _ = strings.Cut(where, " ")
+			return url != ""
+		})
+		return url
+	}
+	f.play("add 123")
+	heard := listen(t, url("n1"))
+	writer := sdk.NewReopeningCaller(f.tree, sdk.Login{Timeout: time.Hour})
+	defer writer.Close()
+	for _, step := range []string{"add 4", "remove 3", "kill 3", "request"} {
+		if step == "request" {
+			durable(t, url("n4"), "mine")
+		} else {
+			f.play(step)
+		}
+		name := strings.ReplaceAll(step, " ", "")
+		_, err := writer.Do(t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: "/" + name, ACL: sdk.OpenACL()})
+		f.must(err)
+		same(t, step, heard(1), []string{"grove.created." + name})
+		<-time.After(4 * time.Second) // the servers check their members and routes meanwhile
+	}
+}
+
+// The last consumer goes while a member is down. JetStream stops only after that member has returned with its files, and
+// starts again at the next request, then without another member.
+func TestClusterStopsJetStreamAfterItsLastConsumer(t *testing.T) {
+	t.Parallel()
+	c := openCell(t)
+	for i := range c.adapters {
+		c.rest(i)
+	}
+	until(t, "the routes are open", func() bool { return c.knownServers(0) == 3 && c.knownServers(1) == 3 && c.knownServers(2) == 3 })
+	c.write("a", 3)
+	conn, consumer := durable(t, c.url(0), "all")
+	same(t, "before", take(t, consumer, 3), written("a", 0, 3))
+	until(t, "three copies", func() bool {
+		info, err := consumer.Info(t.Context())
+		return err == nil && c.holds(3, info.Cluster)
+	})
+	c.stop(2)
+	js := jsAt(t, c.url(0))
+	until(t, "the consumer is deleted", func() bool {
+		err := js.DeleteConsumer(t.Context(), "GROVE", "all")
+		return err == nil || errors.Is(err, jetstream.ErrConsumerNotFound)
+	})
+	conn.Close()
+	before := c.runOf(0)
+	<-time.After(natscluster.StopDelay + 10*time.Second)
+	if !c.joined(0) || !c.joined(1) || c.runOf(0) != before {
+		t.Fatal("JetStream has stopped without a member")
+	}
+	c.rest(2)
+	<-time.After(natscluster.StopDelay)
+	for i := range c.adapters {
+		until(t, fmt.Sprint("server ", i, " has no files"), func() bool { return !c.joined(i) })
+	}
+	c.caughtUp(1)
+	heard := listen(t, c.url(1))
+	c.write("b", 3)
+	same(t, "without JetStream", heard(3), written("b", 0, 3))
+	for i := range c.adapters {
+		if !c.isResting(i) {
+			t.Fatalf("server %d does not rest", i)
+		}
+	}
+	c.stop(0)
+	_, consumer = durable(t, c.url(2), "next")
+	same(t, "afterwards", take(t, consumer, 6), slices.Concat(written("a", 0, 3), written("b", 0, 3)))
+	c.rest(0)
+	until(t, "the member joins without a client", func() bool { return c.joined(0) })
+	c.write("c", 1)
+	same(t, "with JetStream", heard(1), written("c", 0, 1))
 }
 
 // In a cluster of three only one member has an embedded server, which serves its clients alone.
@@ -362,12 +451,17 @@ func (c *cell) awaitDirect() (i int) {
 	c.t.Helper()
 	until(c.t, "a member publishes without the stream", func() bool {
 		i = slices.IndexFunc(c.adapters[:], func(a *adapter) bool { return a != nil && a.direct.Load() })
-		return i >= 0 && !slices.ContainsFunc(c.adapters[:], func(a *adapter) bool { return a != nil && a.serving.Load() == nil })
+		return i >= 0 && !slices.ContainsFunc(c.adapters[:], func(a *adapter) bool { return a != nil && a != c.adapters[i] && !a.standsByFor(c.members[i].ID) })
 	})
 	if !c.adapters[i].activator.StreamRests() {
 		c.t.Fatal("the shared stream is awake")
 	}
 	return i
+}
+
+func (a *adapter) standsByFor(member string) bool {
+	where, _ := a.Ready()
+	return strings.HasSuffix(where, "("+member+" publishes)")
 }
 
 // listenAtAll connects a plain subscriber to each member.
@@ -394,6 +488,10 @@ func TestClusterHandsItsPlainSubscribersToTheStream(t *testing.T) {
 	other := (c.awaitDirect() + 1) % 3
 	c.write("a", 5)
 	want := written("a", 0, 5)
+	until(t, "the group has the changes", func() bool { return len(queue) >= len(want) })
+	if !c.isResting(other) {
+		t.Fatal("JetStream has started")
+	}
 	var asking sync.WaitGroup
 	asking.Go(func() { durable(t, c.url(other), "all") })
 	for round := 0; c.adapters[other].resting.Load(); round++ {
@@ -498,7 +596,7 @@ func TestStreamRestsWhileTheClusterGrows(t *testing.T) {
 	c.size.Store(3)
 	c.rest(1)
 	c.rest(2)
-	until(t, "the first server has joined", func() bool { return c.joined(0) })
+	until(t, "the first server has its routes", func() bool { return c.knownServers(0) == 3 })
 	heard := listen(t, c.url(c.awaitDirect()))
 	c.write("a", 3)
 	same(t, "with three", heard(3), written("a", 0, 3))
@@ -514,12 +612,19 @@ func TestSubscriberAtAnotherMemberWakesTheDirectPublisher(t *testing.T) {
 	i := c.awaitDirect()
 	c.write("unwanted", 20)
 	heard := make(chan *nats.Msg, 1)
-	_, err := jsAt(t, c.url((i+1)%3)).Conn().ChanSubscribe("grove.*.a0", heard)
+	conn := jsAt(t, c.url((i+1)%3)).Conn()
+	_, err := conn.ChanSubscribe("grove.*.a0", heard)
+	if err == nil {
+		_, err = conn.Subscribe("after", func(m *nats.Msg) { _ = m.Respond(nil) })
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	global := c.adapters[i].serving.Load().server.NATS.GlobalAccount()
-	until(t, "the route has brought the subscription", func() bool { return global.SubscriptionInterest("grove.created.a0") })
+	probe := jsAt(t, c.url(i)).Conn()
+	until(t, "the route has brought the subscription", func() bool {
+		reply, err := probe.Request("after", nil, time.Second)
+		return err == nil && len(reply.Data) == 0
+	})
 	c.write("a", 1)
 	until(t, "the subscriber hears the change", func() bool { return len(heard) > 0 })
 }

@@ -23,7 +23,7 @@ type Settings struct {
 	StoreDir string `json:"store_dir"` // embedded: folder of its streams
 	Relay    string `json:"relay"`     // embedded: what Relay.Setting returns, to join the servers of all members; empty: it is alone
 	Form     bool   `json:"form"`      // with relay: the server is alone while too few of the other members can join it
-	Rest     bool   `json:"rest"`      // embedded, with jetstream and without kv: the shared stream stores nothing until a client uses it
+	Rest     bool   `json:"rest"`      // embedded, with jetstream and without kv: JetStream is off while no client uses it
 	Subject  string `json:"subject"`   // prefix of every subject
 	Stream   string `json:"stream"`    // name of the JetStream stream
 	Cluster  string `json:"cluster"`   // name of the tree's cluster, part of message ids; may be empty

@@ -42,11 +42,11 @@ func TestLookingDoesNotWakeNATS(t *testing.T) {
 	}
 	s.metric(`grove_plugin_warning\{plugin="nats"\} 0`)
 	s.metric(`grove_plugin_feed_lag_seconds\{plugin="nats"\} 0`)
-	if strings.Contains(s.logged(), "NATS is in use") {
+	if strings.Contains(s.logged(), "JetStream is in use") {
 		t.Fatal("the server is awake:\n", s.logged())
 	}
 	s.expect(s.nats("tail", "--from", "all", "-n", "1"), "grove.created.before")
-	s.await(0, "NATS is in use")
+	s.await(0, "JetStream is in use")
 }
 
 // The first NATS client of a restored server comes after further changes. It finds a gap, these changes, and a snapshot.
@@ -193,7 +193,7 @@ func TestConsumersAndRulesOfEachAccount(t *testing.T) {
 		return list.Consumers
 	}
 	s.metric(`grove_frontend_nats_resting\{plugin="nats"\} 1`)
-	if got := consumers("super"); got == nil || len(got) > 0 || strings.Contains(s.logged(), "NATS is in use") {
+	if got := consumers("super"); got == nil || len(got) > 0 || strings.Contains(s.logged(), "JetStream is in use") {
 		t.Fatalf("a server at rest has the consumers %v, or has woken", got)
 	}
 

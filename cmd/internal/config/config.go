@@ -188,7 +188,7 @@ type NATS struct {
 	// These fields apply to the embedded server.
 	Listen     string
 	StoreDir   string   // empty for a folder in DataDir
-	Rest       bool     // the shared stream stores nothing until a client uses it
+	Rest       bool     // the embedded JetStream is off while no client uses it
 	Replicated string   // whether the members' embedded servers form a NATS cluster: true, false or auto
 	Users      []string // each NAME:PASSWORD
 	UsersFile  string   // an optional file with more users

@@ -217,7 +217,7 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.NATS.Domain }, parse.Text)},
 	{"nats.store_dir", "", "folder of the embedded NATS server; empty: nats in data.dir",
 		into(func(c *Config) *string { return &c.NATS.StoreDir }, parse.OrEmpty(parseDataFolder))},
-	{"nats.rest", "true", "the shared NATS stream stores nothing until a client uses it, and is then filled from the change log",
+	{"nats.rest", "true", "the embedded JetStream is off while no client uses it, and fills its streams from the change log when it starts",
 		into(func(c *Config) *bool { return &c.NATS.Rest }, parse.Bool)},
 	{"nats.limit_handshakes", "false", "the embedded NATS server closes new TLS connections beyond a rate that fits its processors",
 		into(func(c *Config) *bool { return &c.NATS.LimitHandshakes }, parse.Bool)},

@@ -123,7 +123,7 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, memo
 	settings["store_dir"], settings["min_free"], settings["memory"] = storeDir, cfg.MinFree, memory
 	settings["require_login"] = cfg.RequireLogin
 	settings["advertise"] = advertisedNATS(cfg)
-	settings["rest"], settings["founders"] = mayRest(cfg), founders(cfg)
+	settings["rest"], settings["founders"] = cfg.NATS.Rest, founders(cfg)
 	settings["store_key"], settings["old_store_keys"] = keys.Secret(natsKeyPurpose), keys.OlderSecrets(natsKeyPurpose)
 	spec, err := pluginSpec(config.Frontend{Name: natsName, Command: self, Args: args, Grant: grant, Config: settings})
 	if relay != nil && cfg.Listen.Admin != "" {
@@ -146,12 +146,6 @@ func embedNATS(specs []plugins.Spec) {
 		frontend.Embed(log)
 		return frontend
 	}
-}
-
-// mayRest reports whether the embedded server may wait for its first client. The change log must reach as far as its
-// stream.
-func mayRest(cfg *config.Config) bool {
-	return cfg.NATS.Rest && cfg.FeedDiskBytes() >= cfg.NATS.MaxBytes && cfg.Feed.DiskAge == 0
 }
 
 // founders returns the ids of the members with which the configuration starts a new cluster, or nil if it joins one.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
@@ -36,25 +35,6 @@ func TestPublisherSettingsAreKeys(t *testing.T) {
 		}
 		if !slices.Contains(elsewhere, name) && config.Flags().Lookup("nats."+strings.TrimSuffix(name, "_ms")) == nil {
 			t.Errorf("there is no key nats.%s", name)
-		}
-	}
-}
-
-// NATS rests only if the change log keeps all that the stream would.
-func TestPublisherRestsOnlyWithALongChangeLog(t *testing.T) {
-	for name, c := range map[string]struct {
-		change func(*config.Config)
-		want   bool
-	}{
-		"the defaults":    {func(*config.Config) {}, true},
-		"a larger stream": {func(c *config.Config) { c.NATS.MaxBytes = 8 << 30 }, true},
-		"a short log":     {func(c *config.Config) { c.Feed.MaxBytes = 1 << 20 }, false},
-		"a young log":     {func(c *config.Config) { c.Feed.DiskAge = time.Hour }, false},
-		"turned off":      {func(c *config.Config) { c.NATS.Rest = false }, false},
-	} {
-		cfg := config.Default()
-		if c.change(&cfg); mayRest(&cfg) != c.want {
-			t.Errorf("%s: it rests: %v", name, !c.want)
 		}
 	}
 }

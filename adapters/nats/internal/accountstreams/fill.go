@@ -64,8 +64,8 @@ func (r *run) keepFilling(ctx context.Context, account *embedded.StreamAccount, 
 		switch {
 		case r.Cluster != nil && !r.Server.NATS.JetStreamIsLeader(): // the stream may be that of the next leader
 			return err
-		case errors.Is(err, sdk.ErrCompacted) && !c.Account.OnlyGap:
-			c.Account.OnlyGap = true
+		case errors.Is(err, sdk.ErrCompacted) && !c.OnlyGap:
+			c.OnlyGap = true
 		case !errors.Is(err, restore.ErrNotBegun) || c.Account.BeginTimeout == 0:
 			return err
 		}

@@ -34,6 +34,7 @@ type Config struct {
 
 	MaxBytes    int64 // the size limit of the stream; 0 for none
 	NoSnapshots bool  // the publisher adds no snapshot after a gap
+	OnlyGap     bool  // a gap and a snapshot replace all changes
 
 	SubjectBytes int64 // the memory that the different subjects may take; 0 for no limit
 
@@ -55,7 +56,6 @@ type Account struct {
 	Subjects *semaphore.Weighted
 
 	BeginTimeout time.Duration // see restore.Transfer
-	OnlyGap      bool          // a gap and a snapshot replace all changes
 }
 
 // backlog turns a part of the change log into messages.
@@ -94,7 +94,7 @@ func open(ctx context.Context, c Config) (*backlog, error) {
 	if err != nil {
 		return nil, fmt.Errorf("wait for zxid %d: %w", c.Until, err)
 	}
-	if c.Account != nil && c.Account.OnlyGap {
+	if c.OnlyGap {
 		status.Floor = status.Last
 	}
 	c.Format.MaxPayload = cmp.Or(c.Format.MaxPayload, defaultMaxPayload)

@@ -22,6 +22,7 @@ type Cluster struct {
 	routes     *routes
 	roll       *roll
 	provided   bool // Member.Provide has succeeded
+	stopping   bool // all members stop JetStream
 	companion  companion
 	departures departures
 	unrouted   absence       // of a route to a running member that this server does not dial
@@ -138,4 +139,7 @@ func (c *Cluster) followMembers(ctx context.Context, status sdk.Status) error {
 }
 
 // hasLeader reports whether the NATS cluster has a leader.
-func (c *Cluster) hasLeader() bool { return c.meta().Leader != "" }
+func (c *Cluster) hasLeader() bool {
+	info, err := c.server.NATS.Jsz(nil)
+	return err == nil && info.Meta != nil && info.Meta.Leader != ""
+}

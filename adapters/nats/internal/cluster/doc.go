@@ -8,8 +8,8 @@
 // A server goes through these steps:
 //
 //   - In a Grove cluster it starts with routes to the other servers, and with JetStream off. The routes lead through
-//     package relay, and so through the ports between the members (routes.go). It rests until any member has a client
-//     (rest.go).
+//     package relay, and so through the ports between the members (routes.go). It rests until any member needs
+//     JetStream (rest.go).
 //   - The members tell each other how far they are (rollcall.go), and turn JetStream on together (found.go). The tree
 //     stands in for those that have no routes (registry.go).
 //   - One member makes the stream (provide.go). So a new cluster never has a second one. The stream rests until a client
@@ -23,6 +23,7 @@
 //     If only a stream or a consumer lacks its quorum, a member replaces that alone (quorum.go).
 //   - It replaces its own copies if they are broken (repair.go), and hands over before it stops or is removed (leave.go).
 //     Package failover hands the consumers over.
+//   - When JetStream has no consumers, the members agree to delete its data, and their servers rest again (stop.go).
 //
 // The streams of accounts move and are repaired in the same way (streamaccounts.go, moveaccounts.go, inspectors.go).
 //
@@ -32,10 +33,10 @@
 //
 // # Goroutines
 //
-// [Member.Rest] runs one goroutine that watches the tree. [Member.Watch] runs one, which waits for other servers or watches
+// [Member.Watch] runs one goroutine, which waits for other servers or watches
 // the members, and in the NATS cluster more for the copies and the consumers (upkeep.go), and one that ends as soon as
 // the tree names the founders.
-// [Cluster.AwaitLead] and [Cluster.WithLease] run one until they return.
+// [Cluster.WithLease] runs one until it returns.
 // [Cluster.MaintainReplicas] runs one. The routes have one for each other member, one that accepts, and two for
 // each connection. [Cluster.Close] ends those.
 package cluster

@@ -146,10 +146,10 @@ func (f *founding) awaitTurn(ctx context.Context) error {
 			return restart{errAbsent}
 		}
 	}
-	absent := f.cluster.countsAbsent()
-	if f.absent.lasts(absent) {
-		return restart{errAbsent}
-	} else if absent {
+	if err := f.cluster.forgetAbsent(&f.absent); err != nil {
+		return err
+	}
+	if len(f.cluster.countedAbsent()) > 0 {
 		return waiting{errors.New("the route to another member is closed")}
 	}
 	// The first election must find all servers running, or the next one comes only after 4 to 9 seconds.

@@ -57,6 +57,7 @@ func TestOneMemberIsChosen(t *testing.T) {
 type emptyActivator struct{ Activator }
 
 func (emptyActivator) FirstLogin() *Login        { return nil }
+func (emptyActivator) ExpectSubscribers()        {}
 func (emptyActivator) WakeStream()               {}
 func (emptyActivator) Sent() message.Position    { return message.Position{} }
 func (emptyActivator) NoteSent(message.Position) {}

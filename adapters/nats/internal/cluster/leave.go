@@ -48,7 +48,7 @@ func (d *departures) handsOver(s *embedded.Server, r roster, now time.Time) (bus
 func (c *Cluster) HandOver() {
 	if c.departures.removed {
 		failover.Leave(c.server, peerID(c.self), c.log)
-	} else {
+	} else if !c.stopping {
 		failover.HandOver(c.server, c.log)
 	}
 }

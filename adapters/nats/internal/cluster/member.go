@@ -220,8 +220,8 @@ func (m *Member) Watch(ctx context.Context, c *Cluster, stall embedded.StallDete
 	return watched, func() { cancel(nil); running.Wait() }
 }
 
-// announceCluster makes sure that the tree says that a NATS cluster exists. That wakes the members that come later, and
-// keeps them from founding another one.
+// announceCluster makes sure that the tree says that a NATS cluster exists. That keeps the members that come later from
+// founding another one.
 func (m *Member) announceCluster(ctx context.Context, c *Cluster) {
 	for m.registry.ensureFounders(ctx, append([]string{c.self}, c.others...), m.generation.own) != nil {
 		select {
@@ -248,7 +248,7 @@ func (m *Member) check(ctx context.Context, c *Cluster, stall *embedded.StallDet
 	if err := m.generation.check(); err != nil {
 		return err
 	}
-	if m.lacksRoute(ctx, c, status, now) {
+	if m.started.only != nil && m.lacksRoute(ctx, c, status, now) {
 		return restart{errNoRoute}
 	}
 	err = c.server.StoreError()
@@ -261,9 +261,6 @@ func (m *Member) check(ctx context.Context, c *Cluster, stall *embedded.StallDet
 // lacksRoute reports whether this server has begun without a member whose server now runs, and does not dial it either. That
 // happens if both have taken each other for absent.
 func (m *Member) lacksRoute(ctx context.Context, c *Cluster, status sdk.Status, now time.Time) bool {
-	if m.started.only == nil {
-		return false
-	}
 	others, _ := otherMembers(status)
 	routed := slices.Concat(c.others, c.connected(others))
 	running := m.withRoutes(ctx, c.self, slices.DeleteFunc(others, func(id string) bool { return slices.Contains(routed, id) }))

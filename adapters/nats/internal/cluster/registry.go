@@ -14,10 +14,11 @@ import (
 
 // registry reads and writes the nodes through which the members coordinate:
 //
-//	DIR             a member is or was awake
+//	DIR             a member is or was awake; a resting member of release 0.10.0 then wakes
 //	DIR/ready/ID    ephemeral: the embedded server of this member can join; it has a stream unless the data says "empty"
 //	DIR/founders    a NATS cluster exists
 //	DIR/streams/ID  a claim: this member has streams to move into the NATS cluster
+//	DIR/stop        the members that have yet to vote for the stop of JetStream (stop.go)
 type registry struct {
 	host sdk.Host
 	dir  string
@@ -93,24 +94,6 @@ func ignoreNoAuth(err error) error {
 
 func isMember(status sdk.Status, id string) bool {
 	return slices.ContainsFunc(status.Members, func(m sdk.Member) bool { return m.ID == id })
-}
-
-// awaitUse returns nil when the node DIR exists. It writes nothing.
-func (r registry) awaitUse(ctx context.Context) error {
-	session, err := treeclient.Open(ctx, treeclient.WithoutIdentity(r.host))
-	if err != nil {
-		return err
-	}
-	defer session.Close(ctx)
-	for {
-		reply, err := session.Call(ctx, sdk.Op{Kind: sdk.OpExists, Path: r.dir, Watch: true})
-		if err != nil || reply.Code != sdk.CodeNoNode {
-			return errors.Join(err, reply.Code.Err())
-		}
-		if err := session.AwaitEvent(ctx); err != nil {
-			return err
-		}
-	}
 }
 
 // record holds what the tree says of the other members.

@@ -2,8 +2,11 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -14,6 +17,8 @@ import (
 type Activator interface {
 	// FirstLogin returns the login of the first client that waits, or nil.
 	FirstLogin() *Login
+	// ExpectSubscribers records that another member has a client without an account.
+	ExpectSubscribers()
 	// StreamRests reports whether WakeStream has not been called yet.
 	StreamRests() bool
 	// WakeStream records that the shared stream is needed, or exists.
@@ -28,80 +33,102 @@ type Activator interface {
 	Release(ctx context.Context) error
 }
 
-// Rest returns nil when the channel client is closed, or when another member is awake. It returns the reason for a restart
-// if the server needs other routes first, which costs nothing while it has no client. C is the result of Start.
-func (m *Member) Rest(ctx context.Context, c *Cluster, client <-chan struct{}) error {
+// Rest returns nil when the channel needed is closed, or when another member is awake. It returns the reason for a restart
+// if the server needs other routes. C is the result of Start.
+func (m *Member) Rest(ctx context.Context, c *Cluster, needed <-chan struct{}) error {
 	if m.dirs.hasJoined() || m.dirs.hasStandaloneStreams() {
 		return nil
 	}
-	var routed []string
-	var absent absence
 	var called <-chan struct{}
-	resting, cancel := context.WithCancel(ctx)
-	used := make(chan struct{})
 	if c != nil {
-		routed, called = c.others, c.roll.called
-		go func() { // ends with resting
-			defer close(used)
-			m.awaitUse(resting, c)
-		}()
-		defer func() { <-used }()
+		called = c.roll.called
 	}
-	defer cancel()
-	tick := time.NewTimer(sleep.ToNext(checkInterval))
-	defer tick.Stop()
+	r := &resting{Member: m, cluster: c}
+	defer func() {
+		if !r.missing.since.IsZero() { // the first request need not wait again for a member that was absent before
+			m.since = time.Now().Add(-min(time.Since(r.missing.since), absentTimeout))
+		}
+	}()
 	for {
 		select {
-		case <-client:
+		case <-needed:
 			return nil
 		case <-called:
 			return nil
-		case <-used:
-			return context.Cause(ctx)
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-tick.C:
-			tick.Reset(sleep.ToNext(checkInterval))
-			if _, others, err := m.members(ctx); err == nil && !slices.Equal(others, routed) {
-				return restart{errNewMembers}
-			}
-			if err := m.generation.check(); err != nil {
+		case now := <-time.After(sleep.ToNext(checkInterval)):
+			if err := r.check(ctx, now); err != nil {
 				return err
-			}
-			if c != nil && absent.lasts(c.countsAbsent()) { // now, because a later restart would disconnect the first clients
-				return restart{errAbsent}
 			}
 		}
 	}
 }
 
-// countsAbsent reports whether nats-server still counts a server that was killed while it rested. It would want its vote,
-// and forgets it only after minutes, or at a restart.
-func (c *Cluster) countsAbsent() bool {
+// resting keeps a server without JetStream ready to found or join the NATS cluster. One goroutine uses it.
+type resting struct {
+	*Member
+	cluster *Cluster // nil if the server is standalone
+	asked   []string // the connected members, when all of them last answered a roll call
+	missing absence  // of a route to a member
+	counted absence  // see forgetAbsent
+}
+
+// check returns the reason for a restart, or nil. A restart disconnects the subscribers, so neither a new member nor a
+// failed one causes it.
+func (r *resting) check(ctx context.Context, now time.Time) error {
+	if err := r.generation.check(); err != nil {
+		return err
+	}
+	c := r.cluster
+	status, others, err := r.members(ctx)
+	switch {
+	case err != nil, c == nil && len(others) == 0:
+		return nil
+	case c == nil, len(others) == 0, len(c.others) > len(others)+1: // with so many routes, nats-server would want too many votes
+		return restart{errNewMembers}
+	case r.lacksRoute(ctx, c, status, now):
+		return restart{errNoRoute}
+	}
+	c.routes.drop(func(id string) bool { return !isMember(status, id) })
+	connected := c.connected(others)
+	if !slices.Equal(connected, r.asked) && len(c.roll.call(ctx, connected)) > len(connected) { // the answers say who is awake
+		r.asked = connected
+	}
+	r.missing.note(len(connected) == len(others) || !status.Serving, now)
+	return c.forgetAbsent(&r.counted)
+}
+
+// countedAbsent returns the peer ids of the servers that nats-server still counts, although they have no route.
+func (c *Cluster) countedAbsent() []string {
 	counted := c.server.NATS.ActivePeers()
-	connected := c.connected(c.others)
-	return slices.ContainsFunc(c.others, func(id string) bool {
-		return !slices.Contains(connected, id) && slices.Contains(counted, peerID(id))
+	routes, err := c.server.NATS.Routez(nil)
+	return slices.DeleteFunc(counted, func(id string) bool {
+		return err != nil || id == peerID(c.self) ||
+			slices.ContainsFunc(routes.Routes, func(route *server.RouteInfo) bool { return peerID(route.RemoteName) == id })
 	})
 }
 
-// lasts takes the result of countsAbsent, and reports whether that has been true for too long. A route that has only
+// forgetAbsent makes nats-server forget the servers that were killed while it rested, once their absence lasts. It returns
+// the reason for a restart if only that helps.
+func (c *Cluster) forgetAbsent(a *absence) error {
+	absent := c.countedAbsent()
+	if !a.lasts(len(absent) > 0) {
+		return nil
+	}
+	for _, id := range absent {
+		if err := c.server.Forget(id); err != nil {
+			return restart{errors.Join(errAbsent, err)}
+		}
+	}
+	return nil
+}
+
+// lasts takes whether a server is absent, and reports whether that has been true for too long. A route that has only
 // collided returns after redialDelay.
 func (a *absence) lasts(absent bool) bool {
 	a.note(!absent, time.Now())
 	return absent && time.Since(a.since) >= absentTimeout
-}
-
-// awaitUse returns when the tree says that a member is or was awake, or when ctx ends. While the tree gives no session, it
-// asks the connected servers instead.
-func (m *Member) awaitUse(ctx context.Context, c *Cluster) {
-	for m.registry.awaitUse(ctx) != nil && ctx.Err() == nil {
-		c.callRoll(ctx)
-		select {
-		case <-time.After(checkInterval):
-		case <-ctx.Done():
-		}
-	}
 }
 
 // Wake turns JetStream on, and waits until a server with routes is part of the NATS cluster. It may return the reason for a

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Routes collide again and again while a cluster starts. That restarts no server, which would disconnect its first client.
+// Routes collide again and again while a cluster starts. No server forgets another one for that.
 func TestOnlyALastingAbsenceCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var a absence

@@ -20,7 +20,7 @@ const rollSubject = "_GROVE_INBOX.members.roll"
 // rollTimeout is how long a roll call waits for a connected server.
 const rollTimeout = time.Second
 
-// Login says when the first client logged in at a member that had no stream yet.
+// Login says when the first client without an account logged in at a member that had no stream yet.
 type Login struct {
 	Zxid int64     `json:"zxid"` // the member had applied the transactions up to this one
 	Time time.Time `json:"time"`
@@ -55,6 +55,11 @@ type presence struct {
 	Rests  bool             `json:"rests"`  // it does not need the shared stream
 	Direct bool             `json:"direct"` // it publishes without that stream, or is about to
 	Sent   message.Position `json:"sent"`   // see Activator.Sent
+	Able   bool             `json:"able"`   // it can publish so; release 0.10.0 never says that, and elects its own publisher
+	Failed bool             `json:"failed"` // it has recently failed to
+
+	Use  Use   `json:"use"`
+	Stop int64 `json:"stop"` // it proposes to stop JetStream, and to enter this generation
 
 	Reaches []string `json:"reaches"` // the members to which its server has a route; the last release names none
 }
@@ -67,15 +72,21 @@ type roll struct {
 	activator Activator
 	called    chan struct{} // closed when a member that is awake has called
 	wake      func()        // closes it
+	vacated   chan struct{} // gets a value when a member has stopped publishing directly, unless one waits
+	stops     chan int64    // gets the generation of a proposed stop, unless one waits
 
 	mu     sync.Mutex // guards the fields below
 	self   presence
 	logins map[string]*Login // what each other member has said last, since it may miss a call when it is busy
+	direct string            // the other member that was last heard to publish directly, or ""
+	failed time.Time         // when this member last failed to do that
 }
 
 // newRoll answers roll calls until the connection is closed.
 func newRoll(conn *nats.Conn, c Config, self presence) (*roll, error) {
 	r := &roll{conn: conn, host: c.Host, activator: c.Activator, self: self, logins: map[string]*Login{}, called: make(chan struct{})}
+	r.vacated = make(chan struct{}, 1)
+	r.stops = make(chan int64, 1)
 	r.wake = sync.OnceFunc(func() { close(r.called) })
 	_, err := conn.Subscribe(rollSubject, func(call *nats.Msg) {
 		ctx, cancel := context.WithTimeout(context.Background(), rollTimeout)
@@ -100,12 +111,32 @@ func (r *roll) hear(msg *nats.Msg) (p presence) {
 	if p.Awake && !p.Rests {
 		r.activator.WakeStream()
 	}
+	if p.Stop != 0 {
+		offer(r.stops, p.Stop)
+	}
+	if p.Login != nil {
+		defer r.activator.ExpectSubscribers() // after the login is noted
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.logins[p.ID] = p.Login; p.Awake {
 		r.wake()
 	}
+	if p.Direct {
+		r.direct = p.ID
+	} else if r.direct == p.ID {
+		r.direct = ""
+		offer(r.vacated, struct{}{})
+	}
 	return p
+}
+
+// offer sends a value, unless the channel is full.
+func offer[T any](c chan<- T, value T) {
+	select {
+	case c <- value:
+	default:
+	}
 }
 
 // firstLogin returns the earliest login of a client that has waited at any member when that was last heard, or nil.
@@ -138,12 +169,15 @@ func (r *roll) update(change func(*presence)) {
 
 func (r *roll) presence(ctx context.Context) presence {
 	floor := int64(math.MaxInt64)
-	if status, err := r.host.Status(ctx); err == nil && status.Serving {
+	status, err := r.host.Status(ctx)
+	if err == nil && status.Serving {
 		floor = status.Floor
 	}
 	r.mu.Lock()
 	p := r.self
+	p.Failed = time.Since(r.failed) < failedTime
 	r.mu.Unlock()
+	p.Able = p.Able && err == nil && (status.Serving || isMigrating(status))
 	p.Floor, p.Login = floor, r.activator.FirstLogin()
 	p.Rests, p.Sent = r.activator.StreamRests(), r.activator.Sent() // last, so that it is final if the member has stopped publishing
 	return p

@@ -18,7 +18,6 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
 // The bytes of settings in the record of one stream.
@@ -101,18 +100,30 @@ func (d *Durables) read(ctx context.Context, path string) (node treeclient.Recor
 	return node, saved, err
 }
 
-// HasShared reports whether the tree has consumers of the shared stream. It retries until ctx ends.
-func (d *Durables) HasShared(ctx context.Context, name string) bool {
-	for {
-		var saved savedStream
-		status, err := d.Host.Status(ctx)
-		if err == nil {
-			_, saved, err = d.read(ctx, d.pathOf(0, name, status))
-		}
-		if err == nil || errors.Is(err, sdk.CodeNoAuth) || !sleep.For(ctx, jsapi.MaxRetryDelay) {
-			return len(saved.Consumers) > 0
-		}
+// Saved reports whether the tree has consumers of the shared stream, and of the streams of accounts. A frontend without its
+// identity has saved none.
+func (d *Durables) Saved(ctx context.Context, name string, streams []sdk.Stream) (shared, ofAccounts bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	status, err := d.Host.Status(ctx)
+	if err != nil {
+		return false, false, err
 	}
+	paths := []string{d.pathOf(0, name, status)}
+	for _, s := range streams {
+		paths = append(paths, d.pathOf(s.ID, name, status))
+	}
+	nodes, err := d.Host.ReadRecords(ctx, paths)
+	if errors.Is(err, sdk.CodeNoAuth) {
+		return false, false, nil
+	} else if err != nil {
+		return false, false, err
+	}
+	hasConsumers := func(node treeclient.Record) bool {
+		var saved savedStream
+		return json.Unmarshal(node.Data, &saved) == nil && len(saved.Consumers) > 0
+	}
+	return hasConsumers(nodes[0]), slices.ContainsFunc(nodes[1:], hasConsumers), nil
 }
 
 // DeleteRemoved deletes the nodes of the account streams that were removed before a list was made.

@@ -1,9 +1,11 @@
 package embedded
 
 import (
+	"bytes"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -27,7 +29,7 @@ func TestRestingServerWakesUnderItsClient(t *testing.T) {
 		dir := t.TempDir()
 		s, err := Start(Config{
 			Listen: "127.0.0.1:0", JetStream: true, StoreDir: dir, Subject: "grove", Users: []string{"ann:secret"},
-			Rest: true, LoggedIn: func() { logins.Add(1) },
+			Rest: true, LoggedIn: func(bool) { logins.Add(1) },
 		}, slog.New(slog.DiscardHandler), nil)
 		check(err)
 		defer s.Stop()
@@ -65,4 +67,46 @@ func TestRestingServerWakesUnderItsClient(t *testing.T) {
 			t.Errorf("after Wake: resting %v, its folder: %v", s.IsResting(), err)
 		}
 	})
+}
+
+// Logins get their accounts and their streams while JetStream starts. Nats-server then gives an account the same import in two
+// goroutines, unless Wake keeps them apart, and the second one fails with "duplicate service import".
+func TestServerWakesAmidLogins(t *testing.T) {
+	for range 10 {
+		natstest.Run(t, func(t *testing.T) {
+			var log bytes.Buffer
+			s, err := Start(Config{Listen: "127.0.0.1:0", JetStream: true, StoreDir: t.TempDir(), Subject: "grove", Rest: true},
+				slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError})), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			stream, err := s.StreamAccounts().Open(1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var logins, begun sync.WaitGroup
+			for range 10 {
+				begun.Add(1)
+				logins.Go(func() {
+					login, err := s.TakeForStream(1)
+					begun.Done()
+					for err == nil && s.IsResting() && !t.Failed() {
+						login.Attach(stream)
+					}
+					if err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			begun.Wait()
+			if err := s.Wake(); err != nil {
+				t.Error(err)
+			}
+			logins.Wait()
+			s.Stop()
+			if log.Len() > 0 {
+				t.Error(log.String())
+			}
+		})
+	}
 }

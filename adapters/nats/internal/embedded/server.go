@@ -56,9 +56,10 @@ type Config struct {
 	PingMax      int           // unanswered pings after which a client is disconnected; 0 likewise
 	Domain       Domain
 
-	Rest     bool   // JetStream stays off, and touches no file, until [Server.Wake]
-	Hold     bool   // the server's [Diversion] is on from the start
-	LoggedIn func() // is called for each client that has logged in, before the client learns of it; may be nil
+	Rest bool // JetStream stays off, and touches no file, until [Server.Wake]
+	Hold bool // the server's [Diversion] is on from the start
+
+	LoggedIn func(hasAccount bool) // is called for each client that has logged in, before the client learns of it; may be nil
 
 	Key       string            // encrypts the streams; "" for none. All files in StoreDir must have this key.
 	Shortened func(file string) // is called when the server cuts a block of messages at a damaged record; may be nil
@@ -102,7 +103,7 @@ type Server struct {
 	log            *serverLog
 	dir            string        // see Dir
 	storeDir       string        // of the streams
-	loggedIn       func()        // may be nil
+	loggedIn       func(bool)    // may be nil
 	awake          chan struct{} // see Awake
 	outdated       chan struct{} // see Outdated
 	outdate        func()        // closes it

@@ -37,6 +37,26 @@ func (h *OwnHost) ReadRecord(ctx context.Context, path string) (Record, error) {
 		return Record{}, err
 	}
 	defer s.Close(ctx)
+	return s.readRecord(ctx, path)
+}
+
+// ReadRecords works like ReadRecord for several nodes, in one session.
+func (h *OwnHost) ReadRecords(ctx context.Context, paths []string) ([]Record, error) {
+	s, err := open(ctx, h.Host, identity)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close(ctx)
+	records := make([]Record, len(paths))
+	for i, path := range paths {
+		if records[i], err = s.readRecord(ctx, path); err != nil {
+			return nil, err
+		}
+	}
+	return records, nil
+}
+
+func (s *Session) readRecord(ctx context.Context, path string) (Record, error) {
 	rights, err := s.Do(ctx, sdk.Op{Kind: sdk.OpGetACL, Path: path})
 	if errors.Is(err, sdk.CodeNoNode) {
 		return Record{}, nil

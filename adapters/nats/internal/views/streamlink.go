@@ -97,8 +97,13 @@ func (l *streamLink) follow() (err error) {
 	if l.shared {
 		recheck = time.Tick(checkInterval)
 	}
-	for err == nil {
+	for awake := l.server.Awake(); err == nil; {
 		select {
+		case <-awake:
+			awake = nil
+			if l.conn != nil {
+				_, err = l.update(false)
+			}
 		case <-recheck:
 			if s, _ := l.streamOf(l.life, false); s.OnDemand { // after an error, the next tick asks again
 				err = fence.ErrStreamChanged
@@ -129,7 +134,7 @@ func (l *streamLink) update(add bool) (deadline time.Time, err error) {
 		return l.deadline, err
 	case l.conn == nil && s.ID != 0, l.loginAccount.StreamID() != 0 && l.loginAccount.StreamID() != s.ID:
 		return l.deadline, fence.ErrStreamChanged
-	case s.ID == l.id:
+	case s.ID == l.id, !add && l.server.IsResting(): // follow attaches it when JetStream has started
 		return l.deadline, nil
 	}
 	account, err := l.server.StreamAccounts().Open(s.ID)
@@ -160,9 +165,10 @@ func (l *streamLink) release(account *embedded.StreamAccount) {
 	close(l.released)
 }
 
-// forward passes a request on when the stream is ready. The first one adds a stream that is missing. A failure of
-// the connection ends the view.
+// forward passes a request on when the stream is ready. The first one starts JetStream, and adds a stream that is missing.
+// A failure of the connection ends the view.
 func (l *streamLink) forward(request embedded.WaitingRequest) {
+	l.UseJetStream()
 	deadline, err := l.update(true)
 	if err != nil {
 		status := http.StatusServiceUnavailable

@@ -54,6 +54,7 @@ type Config struct {
 
 	Consumers    *consumers.Inspector      // nil without JetStream
 	Durables     *consumers.Durables       // likewise
+	UseJetStream func()                    // likewise; is called for each request that waits for the stream of an account
 	SharedStream func() []consumers.Stream // returns none until the clients reach it
 
 	Fence       *fence.Fence
