@@ -81,8 +81,9 @@ func (m Member) listenAddress(port int) string {
 }
 
 // certifiedHosts returns the hosts that the member's certificate names. A member with a host name also listens on loopback.
+// Every certificate names localhost, because nats.js before version 3.5 checks that name in place of an IP address.
 func (m Member) certifiedHosts() []string {
-	hosts := []string{m.Host}
+	hosts := []string{m.Host, "localhost"}
 	if m.isNamed() {
 		hosts = slices.Compact([]string{m.Host, "localhost", "127.0.0.1", "::1"})
 	}
