@@ -11,12 +11,18 @@ import grove_nats
 class Connection:
     """Waits for a reply as nats-py does."""
 
+    is_connected = True
+
+    def __init__(self) -> None:
+        self.stats = {"reconnects": 0}
+        self.caller = asyncio.current_task()
+
     async def request(self, _subject: str, _body: bytes, timeout: float) -> Any:
-        loop, task = asyncio.get_running_loop(), asyncio.current_task()
-        assert task
+        loop = asyncio.get_running_loop()
+        assert self.caller
         reply = loop.create_future()
         loop.call_soon(reply.set_result, types.SimpleNamespace(data=b'{"zxid": 1, "nodes": [], "follow": {}}'))
-        loop.call_soon(task.cancel)
+        loop.call_soon(self.caller.cancel)
         return await asyncio.wait_for(reply, timeout)
 
 

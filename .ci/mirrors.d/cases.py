@@ -1,6 +1,6 @@
 """Runs one table of cases on the mirror libraries: cases.py URL COMMAND...
 
-URL is a NATS server with JetStream. This program plays Grove's part there, so that it can send each kind of message and
+URL is a NATS server. This program plays Grove's part there, so that it can send each kind of message and
 error. A COMMAND starts events.py or events.mjs. nats.d/copies.py tests the same libraries with real clusters.
 """
 
@@ -48,7 +48,6 @@ class Case:
     name: str
     events: list[Event]
     messages: list[Message] = dataclasses.field(default_factory=list)
-    modes: tuple[str, ...] = ("account", "stream")
     snapshot: dict[str, Any] | bytes | None = None  # replaces the first reply to a request for a snapshot
     follow: dict[str, Any] | None = None  # replaces the first reply to a request for changes
     fault: str = ""  # a method of Grove, which runs in place of sending END
@@ -62,7 +61,6 @@ def applied(name: str, *changes: tuple[str, str, bytes]) -> Case:
     return Case(name, [FIRST, *changes, END], [message(*change) for change in changes])
 
 
-ACCOUNT, STREAM = ("account",), ("stream",)
 HALF, WHOLE = ("changed", "/app/a", b"half"), ("changed", "/app/a", b"whole")
 CASES = [
     applied("changes in order", ("created", "/app/b", b"1"), ("changed", "/app/b", b"2"), ("deleted", "/app/a", b"")),
@@ -70,6 +68,7 @@ CASES = [
     applied("names with escapes", ("created", "/app/é 茶.%+", b""), ("created", "/app/%41", b"")),
     applied("binary data", ("changed", "/app/a", bytes(range(256)))),
     applied("text stays text", ("changed", "/app/a", '\ufeff{"zxid":7,"茶":1}'.encode())),
+    applied("data that looks like a body in JSON", ("changed", "/app/a", b'{"zxid":%d,"data":""}' % (ZXID + 1))),
     applied("several batches", *(("changed", "/app/a", b"%d" % i) for i in range(1100))),
     Case("a large transaction", [FIRST, *[HALF] * 1098, WHOLE, WHOLE, END], [part(i, 1100) for i in range(1100)]),
     Case("a transaction that pauses, and ends elsewhere", [FIRST, HALF, WHOLE], fault="pause"),
@@ -79,24 +78,18 @@ CASES = [
     Case("an ACL elsewhere", IGNORED, [message("acl", "/other")]),
     Case("a truncated escape elsewhere", IGNORED, [message("created", header="Grove-Path: /other/%E8%8")]),
     Case("progress", IGNORED, [message("progress", "")]),
-    Case("the gap of other consumers", IGNORED, [message("gap", "", header="Grove-Gap-Consumers: worker")]),
     Case("a gap", RELOADED, [message("gap", "", zxid=0)]),
     Case("a skipped change", RELOADED, [message("skipped", "")]),
     Case("an ACL", RELOADED, [message("acl")]),
     Case("truncated data", RELOADED, [message("changed", header="Grove-Truncated: true")]),
     Case("a truncated path", RELOADED, [message("changed", header="Grove-Path-Truncated: true")]),
-    Case("a CloudEvent", RELOADED, [message("changed", header="Content-Type: application/cloudevents+json")]),
-    Case("a body in JSON", RELOADED, [message("changed", body=b'{"zxid":%d,"data":""}' % (ZXID + 1))]),
     Case("a member that does not serve", [SECOND], snapshot=error(-4)),
     Case("a truncated snapshot", [SECOND], snapshot={"nodes": [{"path": "/app", "data_truncated": True}]}),
     *(Case(f"a snapshot with error {code}", [("refused",)], snapshot=error(code)) for code in (-6, -8, -102, -115, -124)),
-    Case("no JetStream", [("refused",)], snapshot={"zxid": ZXID, "nodes": []}),
+    Case("a member of the previous release", [SECOND], snapshot={"zxid": ZXID, "nodes": []}),
     Case("a reply that is not JSON", [("failed",)], snapshot=b"hello"),
-    Case("a member that catches up", IGNORED, modes=ACCOUNT, follow=error(-4)),
-    Case("a login that has ended", [FIRST, ("refused",)], modes=ACCOUNT, follow=error(-115)),
-    Case("the stream drops unread messages", RELOADED, modes=STREAM, fault="purge"),
-    Case("the consumer disappears", RELOADED, modes=STREAM, fault="delete_consumer"),
-    Case("a message is lost", RELOADED, modes=STREAM, fault="take_message"),
+    Case("a member that catches up", IGNORED, follow=error(-4)),
+    Case("a login that has ended", [FIRST, ("refused",)], follow=error(-115)),
     Case("the program closes its connection", [FIRST, ("created", "/app/close", b""), ("failed",)], fault="close"),
     Case("the program stops an idle copy", [FIRST, ("created", "/app/stop", b""), ("stopped",)], fault="stop"),
 ]
@@ -105,9 +98,10 @@ CASES = [
 class Grove:
     """Plays one case for one mirror, and collects the events of that mirror."""
 
-    def __init__(self, connection: Any, service: str, case: Case, mode: str) -> None:
-        self.connection, self.js = connection, connection.jetstream(timeout=TIMEOUT)
-        self.service, self.case, self.mode = service, case, mode  # service is also the name of the stream
+    def __init__(self, connection: Any, service: str, case: Case) -> None:
+        self.connection = connection
+        self.service = service
+        self.case = case
         self.messages: list[Message] = []
         self.snapshots, self.follows = 0, 0
         self.events: list[Event] = []
@@ -116,15 +110,9 @@ class Grove:
     async def start(self) -> None:
         for subject, callback in (("snapshot", self.first_page), ("page", self.last_page), ("follow", self.follow)):
             await self.connection.subscribe(f"{self.service}.{subject}", cb=callback)
-        if self.mode == "stream":
-            subjects = [f"{self.service}.change", f"{self.service}.other"]  # a mirror's filter hides the second
-            await self.js.add_stream(name=self.service, subjects=subjects, storage="memory")
 
-    async def send(self, *messages: Message, subject: str = "change") -> None:
-        for headers, body in messages:
-            if self.mode == "stream":
-                await self.js.publish(f"{self.service}.{subject}", body, headers=headers)
-            self.messages.append((headers, body))
+    async def send(self, *messages: Message) -> None:
+        self.messages += messages
 
     async def reply(self, request: Any, body: dict[str, Any] | bytes) -> None:
         await request.respond(body if isinstance(body, bytes) else json.dumps(body).encode())
@@ -137,14 +125,8 @@ class Grove:
 
     async def last_page(self, request: Any) -> None:
         page: dict[str, Any] = {"zxid": ZXID, "nodes": [{"path": "/app/a", "data_base64": "/wA="}]}
-        if self.mode == "account":
-            page["follow"] = {"after": self.after(len(self.messages))}
-        else:
-            page |= {"stream": self.service, "subjects": [f"{self.service}.change"], "sequence": len(self.messages) + 1}
-        if self.snapshots == 1 and self.case.fault == "purge":  # before the mirror can read the message
-            await self.purge()
-        await self.reply(request, page)
-        if self.snapshots == 1 and self.case.fault != "purge":
+        await self.reply(request, page | {"follow": {"after": self.after(len(self.messages))}})
+        if self.snapshots == 1:
             await (getattr(self, self.case.fault)() if self.case.fault else self.send(*self.case.messages, message(*END)))
 
     async def follow(self, request: Any) -> None:
@@ -169,30 +151,9 @@ class Grove:
 
     async def pause(self) -> None:
         await self.send(part(0, 3))
-        await asyncio.sleep(3)  # longer than a mirror collects messages
+        await asyncio.sleep(3)  # for several requests
         await self.send(part(1, 3))
-        await self.send(part(2, 3, "/other"), subject="other")
-
-    async def consumer(self) -> str:
-        """Wait for the mirror's consumer, and return its name."""
-        while not (consumers := await self.js.consumers_info(self.service)):
-            await asyncio.sleep(0.1)
-        return str(consumers[0].name)
-
-    async def purge(self) -> None:
-        await self.send(message("deleted"))
-        await self.js.purge_stream(self.service)
-
-    async def delete_consumer(self) -> None:
-        await self.js.delete_consumer(self.service, await self.consumer())
-
-    async def take_message(self) -> None:
-        """Read from the mirror's consumer until a message has come here instead."""
-        inbox = await self.connection.subscribe(self.connection.new_inbox())
-        consumer = await self.consumer()
-        await self.connection.publish(f"$JS.API.CONSUMER.MSG.NEXT.{self.service}.{consumer}", b"1", inbox.subject)
-        while not inbox.pending_msgs:
-            await self.send(message("created", "/other"))
+        await self.send(part(2, 3, "/other"))
 
     async def close(self) -> None:
         await self.send(message("created", "/app/close"))
@@ -226,8 +187,7 @@ class Grove:
 async def passes(url: str, number: int, command: str) -> bool:
     """Run all cases at the same time on one library."""
     connection = await nats.connect(url)
-    runs = [(case, mode) for case in CASES for mode in case.modes]
-    groves = {f"case{number}-{i}": Grove(connection, f"case{number}-{i}", *run) for i, run in enumerate(runs)}
+    groves = {f"case{number}-{i}": Grove(connection, f"case{number}-{i}", case) for i, case in enumerate(CASES)}
     for grove in groves.values():
         await grove.start()
     await connection.flush()
@@ -247,7 +207,7 @@ async def passes(url: str, number: int, command: str) -> bool:
         await connection.close()
     failed = [grove for grove in groves.values() if grove.events != grove.case.events]
     for grove in failed:
-        print(f"FAILED {grove.case.name} ({grove.mode}): got {grove.events!s:.400}, want {grove.case.events!s:.400}")
+        print(f"FAILED {grove.case.name}: got {grove.events!s:.400}, want {grove.case.events!s:.400}")
     warnings = await log
     await program.wait()
     if failed:

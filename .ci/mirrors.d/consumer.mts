@@ -24,8 +24,8 @@ try {
 }
 
 const onGap = async () => console.log("changes may be missing");
-for await (const change of subscribe(connection, "printer", "/app", { onGap })) console.log(change.path, change.zxid + 1n);
-for await (const changes of subscribe(connection, "archiver", ["/app"], { onGap, batch: 100 })) {
+for await (const change of subscribe(connection, "printer", "/app", { onGap })) console.log(change.path, change.zxid + 1n, change.deliveries);
+for await (const changes of subscribe(connection, "archiver", ["/app"], { onGap, batch: 100, service: "events", stream: "GROVE" })) {
   console.log(changes.map(({ id }: StreamChange) => id));
 }
 

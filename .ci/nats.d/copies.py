@@ -17,7 +17,7 @@ import sys
 import time
 from collections.abc import AsyncIterator, Sequence
 
-from consume import Node, joined, start_cluster
+from consume import Node, start_cluster
 
 TIMEOUT = 240.0  # seconds, for each cluster
 ROOT = "/app"
@@ -144,8 +144,7 @@ async def kill_each(nodes: list[Node], tree: Tree, examples: list[Example]) -> N
         node.kill()
         killed = time.monotonic()
         await tree.change()
-        if isinstance(node, SecuredNode):  # the shared stream may need this member until the last one has caught up
-            await compare(tree, examples)
+        await compare(tree, examples)
         node.start()
         await tree.change()
         await compare(tree, examples)
@@ -185,11 +184,10 @@ async def await_distrust(folder: pathlib.Path, commands: list[str], url: str) ->
 
 
 async def without_login(grove: str, folder: pathlib.Path, ports: list[str], commands: list[str]) -> None:
-    """Check the copies that read the shared stream."""
+    """Check the copies of clients without an account."""
     nodes = start_cluster(grove, folder, " ".join(ports))
     tree = Tree(grove, "--server", ",".join(node.clients for node in nodes))
     async with supervise(nodes, tree) as examples:
-        await joined(nodes)
         await fill(tree)
         urls = ",".join(f"nats://{node.nats}" for node in nodes)
         examples += [Example(command, folder, i, urls) for i, command in enumerate(commands)]

@@ -1,5 +1,5 @@
 // A plain and an ordered subscriber of nats.js and a subscription of grove-nats, for cmd/internal/checks/subscribers:
-// subscribe.mjs SERVERS
+// subscribe.mjs SERVERS ACK_WAIT grove|nats-server
 import { jetstream } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { subscribe } from "grove-nats";
@@ -23,6 +23,17 @@ async function run(name, begin) {
   throw new Error(`${name} has ended`);
 }
 
+// runLibrary ends the program on SIGTERM, after the subscription has acknowledged its changes.
+async function runLibrary() {
+  const stop = new AbortController();
+  process.once("SIGTERM", () => stop.abort());
+  const options = { onGap: () => console.log("durable-library gap"), signal: stop.signal };
+  await run("durable-library", (connection) => subscribe(connection, "js-durable", "/events", options)).catch((error) => {
+    if (error !== stop.signal.reason) throw error;
+  });
+  process.exit(0);
+}
+
 await Promise.all([
   run("plain", async (connection) => {
     const subscription = connection.subscribe(events);
@@ -33,5 +44,5 @@ await Promise.all([
     const consumer = await jetstream(connection, { timeout: 3000 }).consumers.get("GROVE", { filter_subjects: events });
     return consumer.consume({ ...shortPulls });
   }),
-  run("durable", (connection) => subscribe(connection, "js-durable", "/events", { onGap: () => console.log("durable gap") })),
+  process.argv[4] === "grove" && runLibrary(),
 ]);

@@ -1,9 +1,10 @@
 """A plain and an ordered subscriber of nats-py and a subscription of grove_nats, for cmd/internal/checks/subscribers.
 
-subscribe.py SERVERS
+subscribe.py SERVERS ACK_WAIT grove|nats-server
 """
 
 import asyncio
+import signal
 import sys
 from typing import Any
 
@@ -44,15 +45,21 @@ async def ordered() -> None:
 
 
 async def durable() -> None:
-    connection = await connect("durable")
-    say("durable", "ready")
-    async for change in grove_nats.subscribe(connection, "py-durable", "/events", on_gap=lambda: say("durable", "gap")):
-        if change.path != "/events":
-            say("durable", change.path.removeprefix("/events/"))
+    name = "durable-library"
+    connection = await connect(name)
+    say(name, "ready")
+    try:
+        async for change in grove_nats.subscribe(connection, "py-durable", "/events", on_gap=lambda: say(name, "gap")):
+            if change.path != "/events":
+                say(name, change.path.removeprefix("/events/"))
+    finally:
+        await connection.flush()
 
 
 async def main() -> None:
-    await asyncio.gather(plain(), ordered(), durable())
+    async with asyncio.TaskGroup() as group:
+        tasks = [group.create_task(run()) for run in (plain, ordered, *([durable] if sys.argv[3] == "grove" else []))]
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, lambda: [task.cancel() for task in tasks])
 
 
 asyncio.run(main())

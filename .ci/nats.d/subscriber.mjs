@@ -27,8 +27,8 @@ function onGap() {
 for await (const got of subscribe(connection, name, paths, { onGap, pool: mode === "pool", batch: mode === "batch" ? 10 : 0 })) {
   const changes = mode === "batch" ? got : [got];
   say("call", changes.length);
-  for (const { kind, path, data, id, zxid } of changes) {
-    say("change", kind, path, String(data), id, Number(zxid));
+  for (const { kind, path, data, id, zxid, deliveries } of changes) {
+    say("change", kind, path, String(data), id, Number(zxid), deliveries);
     if (String(data) === fault) throw new Error("the handler fails");
     if (String(data) === "slow") say(await sleep(8000, "finished"));
   }

@@ -46,13 +46,15 @@ async def main(login: str, urls: str, name: str, mode: str, fault: str, *paths: 
             async for got in subscription:
                 say("call", len(got) if batch else 1)
                 for change in got if batch else [got]:
-                    say("change", change.kind, change.path, change.data.decode(), change.id, change.zxid)
+                    kind, path, data, zxid, identity, _ = change  # as a program may
+                    say("change", kind, path, data.decode(), identity, zxid, change.deliveries)
                     if change.data.decode() == fault:
                         raise ZeroDivisionError
                     if change.data == b"slow":
                         await asyncio.sleep(8)
                         say("finished")
     flooding.cancel()
+    await connection.close()
 
 
 asyncio.run(main(*sys.argv[1:]))

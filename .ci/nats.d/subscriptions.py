@@ -1,12 +1,13 @@
-"""Runs the subscriptions of the three libraries through crashes, gaps, a deploy, a paused member and a restore.
+"""Runs the subscriptions of the three libraries through crashes, a stall, gaps, a deploy, failed members and a restore.
 
-subscriptions.py GROVE FOLDER PORTS STREAM GO PYTHON JS: the arguments of teams.py, and "account" or "shared"
+subscriptions.py GROVE FOLDER PORTS LOGIN GO PYTHON JS: the arguments of teams.py, and "account" or "plain"
 
 A program gets LOGIN URLS NAME MODE FAULT PATH... Its connection has the default timeouts and pings. MODE is single, batch
 or pool. It exits inside its gap handler if FAULT is "gap", and its handler fails at a change whose data is FAULT. The data
 "slow" takes 8 seconds. After a line on its standard input, it publishes more than a socket can buffer.
 
-It prints the JSON arrays ["gap"], ["call", SIZE], ["change", KIND, PATH, DATA, ID, ZXID], ["finished"] and ["moved"].
+It prints the JSON arrays ["gap"], ["call", SIZE], ["change", KIND, PATH, DATA, ID, ZXID, DELIVERIES],
+["finished"] and ["moved"].
 """
 
 import asyncio
@@ -26,9 +27,9 @@ from typing import Any
 from copies import Tree, run, start_secured
 
 PATIENCE = float(os.environ.get("PATIENCE", "120"))  # seconds for each step
-ODD = "/shop/é 茶.%*"
+ODD = "/shop/é 茶 1+1.%2B*"
 PATHS = (ODD, "/shop/a", "/shop/a/b")  # the last lies inside the second
-LONG = "/shop/a/" + "long" * 600  # its subject has a digest
+LONG = "/shop/a/" + "long" * 600
 
 
 class Program:
@@ -60,21 +61,24 @@ class Program:
 class Story:
     """Has the cluster and the programs."""
 
-    def __init__(self, grove: str, folder: pathlib.Path, ports: list[str], stream: str, commands: list[str]) -> None:
-        self.grove, self.folder, self.stream, admin = grove, folder, stream, folder / "users" / "admin"
+    def __init__(self, grove: str, folder: pathlib.Path, ports: list[str], login: str, commands: list[str]) -> None:
+        self.grove = grove
+        self.folder = folder
+        self.login = login
+        admin = folder / "users" / "admin"
         users = folder.with_suffix(".conf")
         users.write_text('authorization { users = [{user: "plain", password: "password"}] }\n')
-        flags = ["--nats.account_max_bytes", "1MiB", *(["--nats.users_file", str(users)] if stream == "shared" else [])]
-        self.nodes = start_secured(grove, folder, ports, flags=flags)
+        flags = ["--nats.account_max_bytes", "1MiB", *(["--nats.users_file", str(users)] if login == "plain" else [])]
+        self.nodes = start_secured(grove, folder, ports, "127.0.0.1", flags)
         os.environ["SSL_CERT_FILE"] = os.environ["NODE_EXTRA_CA_CERTS"] = str(admin / "ca.pem")
         self.tree = Tree(grove, "--profile", str(admin / "profile.yaml"))
-        login = "plain:password" if stream == "shared" else "shop.worker:password"
-        urls = ",".join(f"tls://localhost:{port}" for port in ports[-3:])
+        secret = "plain:password" if login == "plain" else "shop.worker:password"
+        urls = ",".join(f"tls://127.0.0.1:{port}" for port in ports[-3:])
         self.programs: list[Program] = []
         self.pool: list[Program] = []
-        self.others: list[Program] = []  # of the deploy
+        self.others: list[Program] = []  # of the stall and the deploy
         for library, command in zip(("go", "python", "js"), commands, strict=True):
-            words = [*shlex.split(command), login, urls]
+            words = [*shlex.split(command), secret, urls]
             self.programs += [Program(words, f"{library}-{m}", m, folder / f"{library}-{m}") for m in ("single", "batch")]
             self.pool.append(Program(words, "pool", "pool", folder / f"{library}-pool"))
 
@@ -92,10 +96,10 @@ class Story:
         while failed := [program for program in programs or self.programs if not holds(program)]:
             if time.monotonic() - began > PATIENCE:
                 details = (f"{p.output.stem}: {p.events()!s:.1500}\n{p.log.read_text()[-600:]}" for p in failed)
-                sys.exit("\n".join([f"FAILED ({self.stream}): {what}", *details]))
+                sys.exit("\n".join([f"FAILED ({self.login}): {what}", *details]))
             last = f" ({failed[0].output.stem})"
             await asyncio.sleep(0.1)
-        print(f"{self.stream}: {what}, after {time.monotonic() - began:.1f} s{last}", flush=True)
+        print(f"{self.login}: {what}, after {time.monotonic() - began:.1f} s{last}", flush=True)
         return time.monotonic() - began
 
     async def catch_up(self, name: str) -> None:
@@ -114,9 +118,18 @@ class Story:
             if hasattr(program, "process"):
                 program.stop()
 
+    async def rest(self) -> None:
+        """Stop the programs after their last acknowledgement."""
+        await asyncio.sleep(1)
+        self.stop()
+
+    def copy(self, program: Program, name: str, suffix: str) -> Program:
+        self.others.append(Program(program.command[:-2], name, program.mode, self.folder / f"{name}-{suffix}"))
+        return self.others[-1]
+
     async def begin(self) -> None:
         await self.create("/other", "")
-        if self.stream == "account":
+        if self.login == "account":
             self.admin("space add shop /shop", "role add shop.reader /shop:r")
             self.admin("user add shop.worker --service --role shop.reader --password password")
         else:
@@ -135,22 +148,65 @@ class Story:
         await self.catch_up("start")
 
     async def fail(self) -> None:
-        await asyncio.sleep(1)  # for the last acknowledgement
-        self.stop()
+        """A change always fails, behind changes of the same page that succeed."""
+        await self.rest()
+        good = [await self.create(f"/shop/a/good{i}", "") for i in range(3)]
         due = [await self.create("/shop/a/poison", "poison")]
-        self.start("poison")
-        await self.expect("a handler fails", lambda p: p.process.poll() is not None and p.changes() == due)
-        ids = {program: program.events("change")[0][4:] for program in self.programs}
-        self.start("poison")  # it takes the change again, so that newer changes are ready before NATS repeats it
-        await self.expect("it fails again", lambda p: p.process.poll() is not None and p.changes() == due)
-        self.stop()
         due += [await self.create(f"/shop/a/next{i}", "") for i in range(2)]
+        counts: dict[Program, list[int]] = {program: [] for program in self.programs}
+        for attempt in range(5):
+            self.start("poison")
+            await self.expect("a handler fails", lambda p: p.process.poll() is not None and p.changes()[-1:] == due[:1])
+            for program in self.programs:
+                counts[program] += [event[6] for event in program.events("change") if event[3] == "poison"]
+                if attempt and program.mode == "single" and set(good) & set(program.changes()):
+                    sys.exit(f"FAILED: {program.name} gets handled changes again: {program.events()}")
+        await self.expect("the change counts its deliveries", lambda p: counts[p] == list(range(1, len(counts[p]) + 1)))
+        ids = {program: program.events("change")[-1][4:6] for program in self.programs}
         self.start()
         await self.expect(
-            "its change comes again before newer changes, with its ID and no gap",
-            lambda p: p.changes() == due and p.events("change")[0][4:] == ids[p] and not p.events("gap"),
+            "it comes again before newer changes, with its ID and no gap",
+            lambda p: p.changes() == due and p.events("change")[0][4:6] == ids[p] and not p.events("gap"),
         )
         await self.catch_up("failure")
+
+    async def stall(self) -> None:
+        """A process stops inside its handler, while it has further changes, and another process takes over."""
+        await self.rest()
+        for i in range(6):  # the pages grow
+            await self.create(f"/shop/a/quick{i}", "")
+        slow = await self.create("/shop/a/slow", "slow")
+        after = await self.create("/shop/a/after", "")
+        self.start()
+        for program in self.programs:
+            await self.expect(f"{program.name} works", lambda p: slow in p.changes(), [program])
+            program.process.send_signal(signal.SIGSTOP)
+        others = [self.copy(program, program.name, "other") for program in self.programs]
+        for program in others:
+            program.start()
+        await self.expect("other processes take over", lambda p: after in p.changes() and not p.events("gap"), others)
+        for program in self.programs:
+            program.process.send_signal(signal.SIGCONT)
+        await self.expect(
+            "the stalled processes drop their changes, and get a gap",
+            lambda p: p.events("gap") and (p.mode == "batch" or after not in p.changes()),
+        )
+        for program in others:
+            program.stop()
+        await self.catch_up("stall")
+
+    async def kill_member(self) -> None:
+        """Kill the member at which all programs wait."""
+        await self.rest()
+        self.start(paths=["/"])
+        await self.catch_up("restart")
+        await asyncio.sleep(3)  # for a long wait, and because nats-py and nats.js delay a second connection
+        self.nodes[0].kill()
+        due = await self.create("/shop/a/killed", "")
+        if await self.expect("they follow a writer after a kill", lambda p: due in p.changes() and not p.events("gap")) > 1:
+            sys.exit("FAILED: that is more than 1 s")
+        self.nodes[0].start()
+        await self.catch_up("kill")
 
     async def share(self) -> None:
         for program in self.pool:
@@ -169,16 +225,12 @@ class Story:
     async def deploy(self) -> None:
         """Start a version with more paths beside each program, and then the first version again."""
 
-        def copy(program: Program, name: str, suffix: str) -> Program:
-            self.others.append(Program(program.command[:-2], name, program.mode, self.folder / f"{name}-{suffix}"))
-            return self.others[-1]
-
         def replaced(program: Program) -> object:
             return program.process.poll() and "another process has changed the paths" in program.log.read_text()
 
-        workers = [copy(program, program.output.stem, "old") for program in self.pool]
+        workers = [self.copy(program, program.output.stem, "old") for program in self.pool]
         old = self.programs + workers
-        new = [copy(program, program.name, "new") for program in old]
+        new = [self.copy(program, program.name, "new") for program in old]
         for program in workers:
             program.start()
         await self.expect("each library has a pool", lambda p: p.changes(), workers)
@@ -200,14 +252,9 @@ class Story:
             program.stop()
         await self.catch_up("deploy")
 
-    async def lose_consumers(self) -> None:
-        def remove(program: Program) -> bool:
-            """The command refuses while the last program's new consumer has no leader."""
-            return subprocess.call([*self.tree.command, "nats", "consumer", "remove", program.name]) == 0
-
-        for program in self.programs:
-            await self.expect(f"{program.name} is removed", remove, [program])
-        await self.expect("a removed consumer is a gap", lambda p: p.events()[:1] == [["gap"]])
+    async def lose_subscriptions(self) -> None:
+        self.admin(*(f"nats consumer remove {program.name}" for program in self.programs))
+        await self.expect("a removed subscription is a gap", lambda p: p.events()[:1] == [["gap"]])
         await self.catch_up("removal")
         run(*self.tree.command, "backup", "save", str(self.folder / "earlier.grove"))
         self.stop()
@@ -253,7 +300,7 @@ class Story:
         run(*self.tree.command, "backup", "save", str(self.folder / "latest.grove"))
         await self.catch_up("backup")
         await self.restore_from("latest")
-        await self.restore_from("earlier")  # its consumers have other paths
+        await self.restore_from("earlier")  # its subscriptions have other paths
 
     async def restore_from(self, name: str) -> None:
         backup = str(self.folder / f"{name}.grove")
@@ -274,13 +321,13 @@ class Story:
         await self.expect("a revocation ends them", lambda p: p.process.poll() and "wrong or revoked" in p.log.read_text())
 
 
-async def main(grove: str, folder: pathlib.Path, ports: list[str], stream: str, commands: list[str]) -> None:
-    story = Story(grove, folder, ports, stream, commands)
-    steps = [story.begin, story.fail, story.share, story.pause_member_alone, story.deploy]
-    steps += [story.lose_consumers, story.pause, story.restore]
+async def main(grove: str, folder: pathlib.Path, ports: list[str], login: str, commands: list[str]) -> None:
+    story = Story(grove, folder, ports, login, commands)
+    steps = [story.begin, story.fail, story.stall, story.share, story.pause_member_alone, story.deploy]
+    steps += [story.lose_subscriptions, story.pause, story.kill_member, story.restore]
     try:
         async with asyncio.timeout(10 * PATIENCE):
-            for step in steps + ([story.fall_behind, story.revoke] if stream == "account" else []):
+            for step in steps + ([story.fall_behind, story.revoke] if login == "account" else []):
                 await step()
     finally:
         story.stop()

@@ -319,8 +319,7 @@ func firstBytes(nodes map[string][]byte) string {
 	return strings.Join(slices.Sorted(maps.Keys(found)), "")
 }
 
-// The program is busy during some transactions. Those of the shared stream take several batches, and its filters hide their
-// ends. JSON makes those of the account larger than any reply.
+// The program is busy during some transactions. They end outside the copy, and JSON makes one larger than any reply.
 func TestCopyShowsWholeTransactions(t *testing.T) {
 	for login, root := range map[string]string{"ann": "/red", "cat": "/open"} {
 		natstest.Run(t, func(t *testing.T) {
@@ -440,37 +439,6 @@ func TestLargeTransactionComesInSeveralReplies(t *testing.T) {
 		o.setAll("/red", 20, 100_000, "1")
 		if p := follow(t, conn, "%s}", request); len(p.Messages) != 10 || p.Current {
 			t.Errorf("the reply has %d messages of 100 kB; current is %v", len(p.Messages), p.Current)
-		}
-	})
-}
-
-// Any replica may answer a direct request, even if it lacks the rest of a transaction.
-func TestCopyAsksOnlyTheLeaderForTheEndOfATransaction(t *testing.T) {
-	natstest.Run(t, func(t *testing.T) {
-		o, url := openWithoutTeams(t, feed.Limits{}), startServer(t, nil).ClientURL()
-		o.write("/open", "")
-		o.setAll("/open", 1, 1, "0")
-		await(t, "adapter publishes", start(t, o.node, []string{"feed", "read"}, map[string]any{"url": url}).publishes)
-		conn := connect(t, url)
-		js := jetStream(t, conn)
-		stream, err := js.Stream(untilHang(t), "GROVE")
-		if err != nil {
-			t.Fatal(err)
-		}
-		config := stream.CachedInfo().Config
-		config.AllowDirect = true
-		if _, err := js.UpdateStream(untilHang(t), config); err != nil {
-			t.Fatal(err)
-		}
-		kept := keepCopy(t, conn, "/open/in")
-		kept.shows("/open/in= /open/in/0=0")
-		if _, err := conn.Subscribe("$JS.API.DIRECT.GET.>", func(m *client.Msg) { t.Errorf("a request to %s", m.Subject) }); err != nil {
-			t.Fatal(err)
-		}
-		o.setAll("/open", 1, 1, "1")
-		kept.shows("/open/in= /open/in/0=1")
-		if n := kept.snapshots.Load(); n != 1 {
-			t.Errorf("the copy has loaded %d snapshots", n)
 		}
 	})
 }

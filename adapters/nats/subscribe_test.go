@@ -4,117 +4,310 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go/jetstream"
+	client "github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
+	"github.com/grove-coordination/grove/adapters/nats/internal/testhook"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
 )
 
-// NATS replicates each pull, so the pulls of idle subscriptions cost most of an idle cluster's CPU time.
-func TestIdleSubscriptionPullsOnceForEachCheck(t *testing.T) {
+// subscriberProcess is a call of natsmirror.Subscribe with the name printer. It runs until its test ends.
+type subscriberProcess struct {
+	t      *testing.T
+	events chan string     // "gap", or the data of a change, followed by xN at its Nth delivery
+	ended  context.Context // its cause is the error of Subscribe
+	stop   context.CancelFunc
+}
+
+// startSubscriber starts a process. Its handler calls work after it has noted a change, unless work is nil.
+func startSubscriber(
+	t *testing.T, conn *client.Conn, root string, options natsmirror.Options, work func(natsmirror.StreamChange) error,
+) *subscriberProcess {
+	ctx, stop := context.WithCancel(t.Context())
+	ended, end := context.WithCancelCause(context.Background())
+	p := &subscriberProcess{t: t, events: make(chan string, 10_000), ended: ended, stop: stop}
+	options.OnGap = func() error {
+		p.events <- "gap"
+		return nil
+	}
+	go func() {
+		end(natsmirror.Subscribe(ctx, conn, "printer", []string{root}, options, func(changes []natsmirror.StreamChange) error {
+			for _, change := range changes {
+				p.events <- strings.TrimSuffix(fmt.Sprintf("%sx%d", change.Data, change.Deliveries), "x1")
+				if work == nil {
+					continue
+				}
+				if err := work(change); err != nil {
+					return err
+				}
+			}
+			return nil
+		}))
+	}()
+	t.Cleanup(func() { <-ended.Done() })
+	return p
+}
+
+// after lets some time pass, and returns the new events.
+func (p *subscriberProcess) after(d time.Duration) (events []string) {
+	time.Sleep(d)
+	for len(p.events) > 0 {
+		events = append(events, <-p.events)
+	}
+	return events
+}
+
+func (p *subscriberProcess) gets(within time.Duration, want string) {
+	p.t.Helper()
+	if got := strings.Join(p.after(within), " "); got != want {
+		p.t.Fatalf("got %q, want %q; the subscriber's error is %v", got, want, context.Cause(p.ended))
+	}
+}
+
+// writeNumbers writes the numbers from 1 to count in one transaction, each to a node below a root.
+func (o *teams) writeNumbers(root string, count int) {
+	ops := make([]sdk.Op, count)
+	for i := range ops {
+		ops[i] = sdk.Op{Kind: sdk.OpPut, Path: fmt.Sprint(root, "/", i+1), Data: fmt.Append(nil, i+1), ACL: sdk.OpenACL()}
+	}
+	o.super.do(sdk.Op{Kind: sdk.OpMulti, Ops: ops})
+}
+
+// cable is the socket of a client. It can hold back what the client writes, so that the process seems to have stalled.
+type cable struct {
+	net.Conn
+	mu      sync.Mutex
+	holding bool
+	held    []byte
+}
+
+func (c *cable) Dial(network, address string) (_ net.Conn, err error) {
+	c.Conn, err = testhook.Dialer.Dial(network, address)
+	return c, err
+}
+
+func (c *cable) Write(data []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.holding {
+		c.held = append(c.held, data...)
+		return len(data), nil
+	}
+	return c.Conn.Write(data)
+}
+
+func (c *cable) hold(on bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.holding = on
+	if len(c.held) > 0 {
+		_, _ = c.Conn.Write(c.held) // the test notices a lost request
+	}
+	c.held = nil
+}
+
+func TestIdleSubscriberAsksThreeTimesAMinute(t *testing.T) {
 	for name, options := range map[string]natsmirror.Options{"single": {}, "batch": {Batch: 10}, "pool": {Pool: true}} {
-		for _, login := range []string{"ann", "cat"} { // of an account's stream, and of the shared stream
+		for _, login := range []string{"ann", "cat"} { // with and without an account
 			natstest.Subtest(t, name+" "+login, func(t *testing.T) {
 				o := openTeams(t, map[string]any{"users": []string{"cat:" + password}})
-				conn, events := o.connect(login), make(chan string, 100)
-				options.OnGap = func() error { events <- "gap"; return nil }
-				ctx, stop := context.WithCancel(t.Context())
-				ended := make(chan error, 1)
-				go func() {
-					ended <- natsmirror.Subscribe(ctx, conn, "printer", []string{"/open"}, options, func(changes []natsmirror.StreamChange) error {
-						for _, change := range changes {
-							events <- fmt.Sprintf("%s=%s", change.Path, change.Data)
-						}
-						return nil
-					})
-				}()
-				defer func() {
-					stop()
-					if err := <-ended; !errors.Is(err, context.Canceled) {
-						t.Error(err)
-					}
-				}()
-				gets := func(within time.Duration, want string) {
-					t.Helper()
-					time.Sleep(within)
-					var got []string
-					for len(events) > 0 {
-						got = append(got, <-events)
-					}
-					if fmt.Sprint(got) != want {
-						t.Fatalf("got %v, want %s", got, want)
-					}
-				}
-				gets(20*time.Second, "[gap]")
+				conn := o.connect(login)
+				p := startSubscriber(t, conn, "/open", options, nil)
+				p.gets(5*time.Second, "gap")
 
 				before := conn.Stats().OutMsgs
-				gets(time.Minute, "[]")
-				if sent := conn.Stats().OutMsgs - before; sent > 2*13 {
-					t.Errorf("it has sent %d requests in a minute, want a check and a pull every 5 s", sent)
+				p.gets(time.Minute, "")
+				if sent := conn.Stats().OutMsgs - before; sent > 3 {
+					t.Errorf("it has sent %d requests in a minute", sent)
 				}
-
 				for i := range 3 {
 					o.write("/open", fmt.Sprint(i))
 				}
-				gets(1500*time.Millisecond, "[/open=0 /open=1 /open=2]")
-				gets(20*time.Second, "[]")
-
-				js, _ := jetstream.New(conn) // it fails only for an option
-				if err := js.DeleteConsumer(ctx, "GROVE", "printer"); err != nil {
-					t.Fatal(err)
-				}
-				gets(7*time.Second, "[gap /open=0 /open=1 /open=2]")
+				p.gets(time.Second, "0 1 2")
 			})
 		}
 	}
 }
 
-// A restore declares a consumer again with the paths that it had at the time of the backup.
-func TestSubscriptionTellsARestoredConsumerFromATakeover(t *testing.T) {
+func TestSubscriberGetsAFailedChangeAgainAtOnce(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
-		o := openTeams(t, map[string]any{})
-		conn, events, ended := o.connect("ann"), make(chan string, 100), make(chan error, 1)
-		options := natsmirror.Options{OnGap: func() error { events <- "gap"; return nil }}
-		go func() {
-			ended <- natsmirror.Subscribe(t.Context(), conn, "printer", []string{"/open"}, options, func(change natsmirror.StreamChange) error {
-				events <- string(change.Data)
+		o := openTeams(t, nil)
+		o.write("/red/in", "0")
+		o.writeNumbers("/red/in", 5)
+		failure := errors.New("the handler fails")
+		for _, want := range []string{"gap 0 1 2 3", "3x2", "3x3", "3x4"} {
+			p := startSubscriber(t, o.connect("ann"), "/red/in", natsmirror.Options{}, func(c natsmirror.StreamChange) error {
+				return map[string]error{"3": failure}[string(c.Data)]
+			})
+			p.gets(time.Second, want)
+			if err := context.Cause(p.ended); err != failure {
+				t.Fatalf("the subscriber has ended with %v", err)
+			}
+		}
+		startSubscriber(t, o.connect("ann"), "/red/in", natsmirror.Options{}, nil).gets(time.Second, "3x5 4 5")
+	})
+}
+
+func TestStoppedSubscriberHasAcknowledgedItsChanges(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		conn := o.connect("ann")
+		var first *subscriberProcess
+		first = startSubscriber(t, conn, "/red/a", natsmirror.Options{}, func(natsmirror.StreamChange) error {
+			first.stop()
+			return nil
+		})
+		first.gets(time.Second, "gap")
+		o.write("/red/a", "1")
+		first.gets(time.Second, "1")
+		o.write("/red/a", "2")
+		second := startSubscriber(t, conn, "/red/a", natsmirror.Options{}, nil)
+		second.gets(time.Second, "2")
+
+		second.stop() // while its request waits
+		third := startSubscriber(t, conn, "/red/a", natsmirror.Options{}, nil)
+		for i := range 5 {
+			third.gets(time.Second, "")
+			o.write("/red/a", fmt.Sprint(i))
+			third.gets(time.Second, fmt.Sprint(i))
+		}
+	})
+}
+
+func TestSlowHandlerKeepsItsChange(t *testing.T) {
+	for _, pool := range []bool{false, true} {
+		natstest.Run(t, func(t *testing.T) {
+			o := openTeams(t, nil)
+			o.write("/red/a", "1")
+			slow := startSubscriber(t, o.connect("ann"), "/red/a", natsmirror.Options{Pool: pool}, func(natsmirror.StreamChange) error {
+				time.Sleep(time.Minute)
 				return nil
 			})
-		}()
-		time.Sleep(22 * time.Second) // between two checks
-		js, _ := jetstream.New(conn) // it fails only for an option
-		earlier := jetstream.ConsumerConfig{Durable: "printer", FilterSubjects: []string{"grove.*.old", "grove.gap"}}
+			slow.gets(time.Second, "gap 1")
+			startSubscriber(t, o.connect("ann"), "/red/a", natsmirror.Options{Pool: pool}, nil).gets(2*time.Minute, "")
+			slow.gets(0, "")
+		})
+	}
+}
 
-		err := js.DeleteConsumer(t.Context(), "GROVE", "printer")
-		if err == nil {
-			_, err = js.CreateConsumer(t.Context(), "GROVE", earlier)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		o.write("/open", "new")
-		time.Sleep(20 * time.Second)
-		if len(ended) > 0 {
-			t.Fatal("the restore has ended the subscription:", <-ended)
-		}
-		var got []string
-		for len(events) > 0 {
-			got = append(got, <-events)
-		}
-		if want := "[gap gap new]"; fmt.Sprint(got) != want {
-			t.Errorf("got %v, want %s", got, want)
-		}
+func TestStalledSubscriberDropsItsPrefetchedChanges(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		o.write("/red/in", "0")
+		o.writeNumbers("/red/in", 3)
+		socket := new(cable)
+		conn := o.connect("ann", client.SetCustomDialer(socket))
+		stalled := startSubscriber(t, conn, "/red/in", natsmirror.Options{}, func(c natsmirror.StreamChange) error {
+			if string(c.Data) == "1" {
+				socket.hold(true)
+				time.Sleep(8 * time.Second)
+			}
+			return nil
+		})
+		stalled.gets(time.Second, "gap 0 1")
+		other := startSubscriber(t, o.connect("ann"), "/red/in", natsmirror.Options{}, nil)
+		other.gets(6*time.Second, "0x2 1x2 2x2 3x2")
+		stalled.gets(3*time.Second, "")
+		socket.hold(false)
+		stalled.gets(5*time.Second, "gap")
+	})
+}
 
-		if _, err := js.UpdateConsumer(t.Context(), "GROVE", earlier); err != nil {
-			t.Fatal(err)
+func TestSubscriberAsksAgainAfterAReconnect(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		socket := new(cable)
+		conn := connect(t, o.url, client.UserInfo("ann", password), client.SetCustomDialer(socket),
+			client.ReconnectWait(time.Millisecond), client.ReconnectJitter(0, 0))
+		p := startSubscriber(t, conn, "/red/a", natsmirror.Options{}, nil)
+		p.gets(time.Second, "gap")
+		socket.hold(true) // the request after the next change gets lost
+		o.write("/red/a", "1")
+		p.gets(500*time.Millisecond, "1")
+		o.write("/red/a", "2")
+		_ = socket.Close() // it is open
+		socket.hold(false)
+		p.gets(500*time.Millisecond, "2")
+	})
+}
+
+func TestSubscriberLeavesAMemberThatHangs(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		socket := new(cable)
+		left := make(chan bool, 10)
+		conn := connect(t, o.url, client.UserInfo("ann", password), client.SetCustomDialer(socket),
+			client.DisconnectErrHandler(func(*client.Conn, error) {
+				socket.hold(false)
+				left <- true
+			}))
+		p := startSubscriber(t, conn, "/red/a", natsmirror.Options{}, nil)
+		p.gets(21*time.Second, "gap") // its second long wait has begun
+		if len(left) > 0 {
+			t.Fatal("it has left a member that answers")
 		}
-		time.Sleep(20 * time.Second)
-		if len(ended) == 0 || !errors.Is(<-ended, sdk.CodeBadArguments) {
-			t.Error("the subscription has not given way to a process with other paths")
+		socket.hold(true)
+		p.gets(7*time.Second, "")
+		if len(left) == 0 {
+			t.Error("it stays with the member")
+		}
+	})
+}
+
+// A request has about as many changes as the handler finishes in 200 ms.
+func TestSubscriberPrefetchesByTheSpeedOfItsHandler(t *testing.T) {
+	for _, c := range []struct {
+		options     natsmirror.Options
+		work        time.Duration
+		least, most uint64 // requests for 600 changes
+	}{
+		{natsmirror.Options{}, 0, 1, 10},
+		{natsmirror.Options{}, 10 * time.Millisecond, 30, 40},
+		{natsmirror.Options{}, 300 * time.Millisecond, 595, 620}, // the page after the gap has four changes
+		{natsmirror.Options{Pool: true}, 0, 600, 620},
+		{natsmirror.Options{Batch: 10}, 0, 60, 70},
+	} {
+		natstest.Run(t, func(t *testing.T) {
+			o := openTeams(t, nil)
+			o.write("/red/in", "0")
+			o.writeNumbers("/red/in", 599)
+			conn := o.connect("ann")
+			var requests uint64
+			p := startSubscriber(t, conn, "/red/in", c.options, func(natsmirror.StreamChange) error {
+				requests = conn.Stats().OutMsgs
+				time.Sleep(c.work)
+				return nil
+			})
+			got := p.after(5 * time.Minute)
+			if len(got) != 601 || got[600] != "599" || requests < c.least || requests > c.most {
+				t.Errorf("%+v: %d events after %d requests", c, len(got), requests)
+			}
+		})
+	}
+}
+
+func TestSubscriberGivesWayToOtherPaths(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		old := startSubscriber(t, o.connect("ann"), "/red/a", natsmirror.Options{}, nil)
+		old.gets(time.Second, "gap")
+		var path string
+		current := startSubscriber(t, o.connect("ann"), "/red/1 + 1", natsmirror.Options{}, func(c natsmirror.StreamChange) error {
+			path = c.Path
+			return nil
+		})
+		current.gets(time.Second, "gap")
+		o.write("/red/1 + 1", "\xff")
+		current.gets(time.Second, "\xff")
+		if err := context.Cause(old.ended); !errors.Is(err, sdk.CodeBadArguments) || path != "/red/1 + 1" {
+			t.Errorf("the earlier process has the error %v, and the later one the path %q", err, path)
 		}
 	})
 }

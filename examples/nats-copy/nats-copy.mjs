@@ -25,17 +25,6 @@ async function connectPatiently(options) {
   }
 }
 
-// tlsOptions returns the options for TLS. For a server with an IP address, nats.js gives Node.js no name, which then
-// expects a certificate for localhost. So these options name the host before each attempt.
-function tlsOptions() {
-  const tls = {};
-  const reconnectToServer = ([next]) => {
-    tls.host = next.hostname;
-    return next;
-  };
-  return { tls, reconnectToServer };
-}
-
 try {
   // nats.js takes neither the login nor the demand for TLS from a URL.
   const urls = list.split(",").map((url) => new URL(url.includes("://") ? url : `nats://${url}`));
@@ -43,7 +32,7 @@ try {
   const connection = await connectPatiently({
     servers: urls.map((url) => url.host),
     ...(pass ? { user, pass } : user && { token: user }),
-    ...(urls.some((url) => url.protocol === "tls:") && tlsOptions()),
+    ...(urls.some((url) => url.protocol === "tls:") && { tls: {} }),
     maxReconnectAttempts: -1,
     // With these times the client soon leaves a member that has died or hangs.
     timeout: 2000,

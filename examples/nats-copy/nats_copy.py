@@ -52,8 +52,8 @@ async def main(root: str, urls: str = "nats://127.0.0.1:4222") -> None:
         async for update in grove_nats.mirror(connection, root):
             print(json.dumps({path: data.decode(errors="replace") for path, data in update.nodes.items()}), flush=True)
     finally:
-        with contextlib.suppress(OSError):
-            await connection.close()
+        with contextlib.suppress(OSError):  # also a timeout: nats-py can hang if it closes a connection during a reconnect
+            await asyncio.wait_for(connection.close(), 2)
 
 
 if __name__ == "__main__":

@@ -45,7 +45,7 @@ func main() {
 	handle := func(changes []natsmirror.StreamChange) error {
 		say("call", len(changes))
 		for _, c := range changes {
-			say("change", c.Kind.String(), c.Path, string(c.Data), c.ID, c.Zxid)
+			say("change", c.Kind.String(), c.Path, string(c.Data), c.ID, c.Zxid, c.Deliveries)
 			if string(c.Data) == fault {
 				return errors.New("the handler fails")
 			} else if string(c.Data) == "slow" {

@@ -21,21 +21,18 @@ export interface Update {
 export interface Options {
   /** The server's key `nats.service`. The default is `grove-service`. */
   service?: string;
-  /** Stops the copy when its current request has ended. The loop then throws the signal's reason. */
+  /** Stops the loop, which then throws the signal's reason. */
   signal?: AbortSignal;
-  /** Receives the cause of each new snapshot. The default is `console.warn`. */
+  /** Receives the cause of each new snapshot or repeated request. The default is `console.warn`. */
   warn?: (message: string) => void;
 }
 
 /** The part of a `NatsConnection` of nats.js 3 that the library uses. */
 export interface Connection {
   request(subject: string, body: string, options: { timeout: number }): Promise<Message>;
-  requestMany(
-    subject: string,
-    body: string,
-    options: { strategy: "timer"; maxWait: number; noMux: boolean },
-  ): Promise<AsyncIterable<Message>>;
-  publish(subject: string, body: string): void;
+  subscribe(subject: string, options: { callback: (error: Error | null, message: Message) => void }): { unsubscribe(): void };
+  publish(subject: string, body: string, options: { reply: string }): void;
+  status(): AsyncIterable<{ type: string }>;
   flush(): Promise<void>;
   reconnect(): Promise<void>;
   isClosed(): boolean;
@@ -45,8 +42,7 @@ export interface Connection {
 /** The part of a `Msg` of nats.js 3 that the library uses. */
 export interface Message {
   data: Uint8Array;
-  reply?: string | undefined;
-  headers?: { code: number; keys(): string[]; get(name: string): string } | undefined;
+  headers?: { code: number } | undefined;
 }
 
 /** The server refuses the login or a request. Drop the copy then. */
@@ -57,7 +53,7 @@ export class Refused extends Error {}
  * The server must publish all kinds of changes.
  *
  * With a login to an account, the copy has the nodes that this login may read, and starts again when its roles change that.
- * Any other connection reads the shared stream. A revoked login throws {@link Refused}, and a closed connection another error.
+ * Any other connection gets what the server publishes. A revoked login throws {@link Refused}, and a closed connection another error.
  */
 export function mirror(connection: Connection, root: string, options?: Options): AsyncGenerator<Update, void, undefined>;
 
@@ -69,26 +65,28 @@ export interface StreamChange {
   zxid: bigint;
   /** Stays the same if the change is delivered again. */
   id: string;
-  /** The shared stream omits the data of a private node. */
+  /** A client without an account gets no data of a private node. */
   withheld: boolean;
+  /** How often Grove has delivered the change, this time included. */
+  deliveries: number;
 }
 
-export interface SubscribeOptions extends Pick<Options, "signal" | "warn"> {
+export interface SubscribeOptions extends Options {
   /** Runs at the first start and whenever changes may be missing: read your nodes again there. It may be async. */
   onGap: () => unknown;
   /** All subscriptions of this name share the changes, in any order. */
   pool?: boolean;
   /** The loop gets arrays of up to so many changes, at most 1,000. */
   batch?: number;
-  /** The server's key `nats.stream`. The default is `GROVE`. */
+  /** @deprecated It has no effect. */
   stream?: string;
-  /** The server's key `nats.subject`. The default is `grove`. */
+  /** @deprecated It has no effect. */
   subject?: string;
 }
 
 /**
  * Yields each change at and below the paths, in order and at least once. Grove stores the offset under `name`.
- * A change is acknowledged when the loop asks for the next change. So a change comes again if the body throws or breaks.
+ * A change counts as handled when the loop asks for the next change. So a change comes again if the body throws or breaks.
  * A revoked login throws {@link Refused}, and a closed connection another error.
  */
 export function subscribe<O extends SubscribeOptions>(

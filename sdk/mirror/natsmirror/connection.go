@@ -9,13 +9,21 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Connect is nats.Connect with other defaults: the connection outlasts an outage, and leaves a member that hangs also if it
-// has unsent data. With its own defaults, nats.go blocks all calls for a minute once the socket's buffer is full.
+// Connect is nats.Connect with other defaults: the connection outlasts an outage, reconnects soon, and leaves a member that
+// hangs also if it has unsent data. With its own defaults, nats.go waits for up to 3 seconds before it tries an address
+// again, and blocks all calls for a minute once the socket's buffer is full.
 func Connect(servers string, options ...nats.Option) (*nats.Conn, error) {
-	return nats.Connect(servers, append([]nats.Option{func(o *nats.Options) error {
-		o.MaxReconnect, o.PingInterval, o.MaxPingsOut, o.CustomDialer = -1, time.Second, 3, dialer{o}
-		return nil
-	}}, options...)...)
+	return nats.Connect(servers, append([]nats.Option{
+		nats.MaxReconnects(-1),
+		nats.ReconnectWait(longestPause / 2),
+		nats.ReconnectJitter(longestPause/2, longestPause/2),
+		nats.PingInterval(pingTime),
+		nats.MaxPingsOutstanding(1),
+		func(o *nats.Options) error {
+			o.CustomDialer = dialer{o}
+			return nil
+		},
+	}, options...)...)
 }
 
 type dialer struct{ options *nats.Options }
@@ -43,12 +51,5 @@ func (s socket) Write(data []byte) (written int, _ error) {
 		} else if time.Since(progress) > timeout {
 			return written, errors.Join(err, s.Close())
 		}
-	}
-}
-
-// leaveIfHung makes the connection move to another member unless its member answers a ping.
-func leaveIfHung(conn *nats.Conn) {
-	if conn.Opts.AllowReconnect && conn.IsConnected() && errors.Is(conn.FlushTimeout(timeout), nats.ErrTimeout) && conn.IsConnected() {
-		_ = conn.ForceReconnect() // it fails only if the program closes the connection
 	}
 }

@@ -19,25 +19,27 @@ import math
 import random
 import re
 import time
-import uuid
-from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Callable, Iterable, Mapping
+import weakref
+from collections import deque
+from collections.abc import AsyncGenerator, AsyncIterable, Callable, Coroutine, Iterable, Iterator
 from typing import Any, NamedTuple
-from urllib.parse import quote, unquote
+from urllib.parse import unquote
 
 import nats  # type: ignore[import-not-found,import-untyped,unused-ignore]
-from nats.js import api  # type: ignore[import-not-found,import-untyped,unused-ignore]
 
-TIMEOUT = 3  # seconds, of a request
-POLL_TIME = 0.5  # the least seconds from a request that has brought nothing to the next one
-RESUME_TIME = 15  # seconds for which a copy repeats a failed request before it starts again
+# The times are in seconds.
+TIMEOUT = 3  # of a ping, and of a request beyond the time for which it asks the server to wait
+PING_TIME = 2  # between two pings of a connection
+TICK = 0.1  # between two looks at a connection, because only its owner can give nats-py a callback for a reconnect
+FIRST_PAUSE = 0.02  # after a failed request; it doubles up to LONGEST_PAUSE
+LONGEST_PAUSE = 0.5
+POLL_TIME = 0.5  # the least time from a request of a copy that has brought nothing to the next one
+RESUME_TIME = 15  # for which a copy repeats a failed request before it starts again
+PREFETCH_TIME = 0.2  # in which the loop should finish a page, because a crash repeats that page
+RENEW_TIME = 1  # between two renewals of the claim while the loop's body runs
+TRUST_TIME = 2  # after which the loop gets no change without a renewal; a claim lasts 5 s
 FINAL = (-6, -8, -102, -115, -124)  # the codes that another attempt would get again
-NO_MESSAGE = 10037  # JetStream's code if no message matches, which is a valid answer
-NO_CONSUMER = 10014  # JetStream's code for a missing consumer
-CHECK_TIME = 5  # seconds between two checks of a subscription's consumer
 MAX_BATCH = 1000
-HEARTBEAT = "100"  # the status of a pull that still waits
-GAP_KEY = "grove-nats.gap"  # in a consumer's metadata until on_gap has succeeded, so that the gap outlasts a crash
-_pings: dict[Any, asyncio.Task[None]] = {}  # the running _leave_if_hung of each connection
 
 
 class Change(NamedTuple):
@@ -48,15 +50,21 @@ class Change(NamedTuple):
     data: bytes
 
 
-class StreamChange(NamedTuple):
-    """A change that a subscription delivers."""
+class _ChangeFields(NamedTuple):
+    """The fields that a program gets when it unpacks a change."""
 
     kind: str  # created, changed, deleted or acl
     path: str
     data: bytes
     zxid: int
     id: str  # stays the same if the change is delivered again
-    withheld: bool  # the shared stream omits the data of a private node
+    withheld: bool  # a client without an account gets no data of a private node
+
+
+class StreamChange(_ChangeFields):
+    """A change that a subscription delivers."""
+
+    deliveries = 1  # how often Grove has delivered it, this time included
 
 
 class _Fields(NamedTuple):
@@ -82,82 +90,162 @@ class Refused(Exception):
     """The server refuses the login or a request. Drop the copy then."""
 
 
-class _Outdated(Exception):
-    """The copy needs a new snapshot, or the subscription another attempt."""
+class _Failed(Exception):
+    """A request needs another attempt, or a copy a new snapshot."""
 
 
-class _Copy:
-    """The copy from one snapshot, and the changes that it does not show yet."""
-
-    def __init__(self, root: str, start: dict[str, Any], nodes: dict[str, bytes], began: float) -> None:
-        self.root, self.start = root, start
-        self.latest = Update(True, [Change("created", path, data) for path, data in nodes.items()], nodes)
-        self.latest.zxid, self.latest.confirmed = start["zxid"], began
-        self.held: list[tuple[int, Change]] = []  # with their zxids
-        self.open = 0  # the zxid of the transaction whose end has not been read, or 0
-
-    def hold(self, headers: dict[str, str], body: bytes) -> None:
-        if change := _change(self.root, self.start["zxid"], headers, body):
-            self.held.append((_place(headers)[0], change))
-
-    def incomplete(self) -> int:
-        """Return how many of the held changes belong to the open transaction."""
-        return sum(zxid == self.open for zxid, _ in self.held)
-
-    def release(self, began: float, current: bool) -> Update | None:
-        """Apply the complete transactions, if there are any. If current is true, the copy then has all from before began."""
-        count, update = len(self.held) - self.incomplete(), None
-        if count:
-            update = Update(False, [change for _, change in self.held[:count]], self.latest.nodes)
-            update.zxid, update.confirmed = self.held[count - 1][0], self.latest.confirmed
-            for change in update.changes:
-                if change.kind == "deleted":
-                    update.nodes.pop(change.path, None)
-                else:
-                    update.nodes[change.path] = change.data
-            self.latest, self.held = update, self.held[count:]
-        if current:
-            self.latest.confirmed = began
-        return update
+_TEMPORARY = (_Failed, TimeoutError, nats.errors.Error)
 
 
-async def mirror(connection: Any, root: str, service: str = "grove-service") -> AsyncGenerator[Update, None]:
-    """Yield a snapshot of the subtree at root, then its changes, and a new snapshot whenever a change may be missing.
+class _Inbox:
+    """Sends one request at a time, and stops listening when it gives up a request.
 
-    service is the server's key nats.service. The server must publish all kinds of changes.
-
-    With a login to an account, the copy has the nodes that this login may read, and starts again when its roles change that.
-    Any other connection reads the shared stream. A revoked login raises Refused.
+    NATS then tells Grove that nobody has heard the reply, and the next process gets those changes at once. The connection's
+    own inbox would hear and drop them.
     """
-    while True:
+
+    def __init__(self, connection: Any) -> None:
+        self.connection = connection
+        self.idle: Any = None  # the NATS subscription, unless a request uses it
+
+    async def request(self, subject: str, body: bytes, timeout: float) -> Any:
+        listening = self.idle or await self.connection.subscribe(self.connection.new_inbox())
+        self.idle = None
         try:
-            began = time.monotonic()
-            copy = _Copy(root, *await _load(connection, f"{service}.snapshot", root), began)
-            yield copy.latest
-            if "follow" in copy.start:
-                updates = _follow_account(connection, f"{service}.follow", copy)
-            else:
-                updates = _follow_stream(connection, copy)
-            async with contextlib.aclosing(updates):
-                async for update in updates:
-                    yield update
-        except (_Outdated, TimeoutError, nats.errors.Error) as error:
-            await _recover(connection, f"the copy of {root} is starting again", error)
+            await self.connection.publish(subject, body, listening.subject)
+            reply = await listening.next_msg(timeout)
+        except BaseException:
+            await _unsubscribe(listening)
+            raise
+        self.idle = listening
+        if (reply.headers or {}).get("Status") == "503":
+            raise nats.errors.NoRespondersError
+        return reply
+
+    async def aclose(self) -> None:
+        if self.idle:
+            await _unsubscribe(self.idle)
 
 
-async def _recover(connection: Any, what: str, error: Exception) -> None:
-    """Log an error and pause, or raise it if no further attempt can succeed."""
-    _check_login(connection)
-    if connection.is_closed:
-        raise error
-    logging.getLogger(__name__).warning("%s: %r", what, error)
-    await asyncio.sleep(random.uniform(0.5, 1.5))  # programs that have failed together take turns
+async def _unsubscribe(subscription: Any) -> None:
+    with contextlib.suppress(nats.errors.Error):  # the connection is closed
+        await subscription.unsubscribe()
 
 
-def _check_login(connection: Any) -> None:
-    """Raise Refused if the server has refused the login, with which nats-py would keep trying to connect."""
-    if not connection.is_connected and "authorization" in str(connection.last_error).lower():
-        raise Refused(f"the login is wrong or revoked: {connection.last_error}")
+class _Link:
+    """Sends the requests of all copies and subscriptions of a connection, and leaves a member that hangs."""
+
+    def __init__(self, connection: Any) -> None:
+        self.connection = connection
+        self.users = 0
+        self.state: tuple[bool, int] | None = None
+        self.changed: asyncio.Future[None] = asyncio.Future()  # done when the connection breaks or returns
+        self.watching = _start(self.watch())
+
+    def look(self) -> asyncio.Future[None]:
+        """Notice whether the connection has broken or returned. Return the future of its next change."""
+        if (state := (self.connection.is_connected, self.connection.stats["reconnects"])) != self.state:
+            self.state = state
+            self.changed.set_result(None)
+            self.changed = asyncio.Future()
+            _abort_at_close(self.connection)
+        return self.changed
+
+    async def watch(self) -> None:
+        while True:
+            await self.observe(PING_TIME, lambda: False)
+            await self.leave_if_hung()
+
+    async def observe(self, seconds: float, done: Callable[[], bool]) -> bool:
+        """Wait until done returns true. It counts steps, so a blocked event loop does not count against the member."""
+        for _ in range(round(seconds / TICK)):
+            await asyncio.sleep(TICK)
+            self.look()
+            if done():
+                return True
+        return False
+
+    async def leave_if_hung(self) -> None:
+        """Make the connection move to another member unless its member answers a ping."""
+
+        async def ping() -> None:
+            if self.connection.is_connected:
+                await self.connection.flush(3600)
+
+        changed = self.look()
+        pong = _start(ping())
+        try:
+            if not await self.observe(TIMEOUT, lambda: pong.done() or changed.done()):
+                await self.connection.force_reconnect()
+        finally:
+            pong.cancel()
+
+    async def ask(self, subject: str, request: dict[str, Any], inbox: _Inbox | None = None) -> dict[str, Any]:
+        """Return the reply to a request, or raise the error in it. A request is lost when the connection breaks."""
+        changed = self.look()
+        if not (self.connection.is_connected or self.connection.is_closed):  # nats-py would send it beside its repetition
+            raise _Failed("the connection to NATS is interrupted")
+        timeout = request.get("wait_ms", 0) / 1000 + TIMEOUT
+        call = _start((inbox or self.connection).request(subject, json.dumps(request).encode(), timeout=timeout))
+        try:
+            await asyncio.wait([call, changed], return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            lost = call.cancel()
+        if lost or call.cancelled():
+            if self.connection.is_closed:
+                raise nats.errors.ConnectionClosedError
+            raise _Failed("the connection to NATS is interrupted")
+        reply: dict[str, Any] = json.loads(call.result().data)
+        if error := reply.get("error"):
+            raise (Refused if error["code"] in FINAL else _Failed)(error["text"])
+        return reply
+
+    async def insist(
+        self, subject: str, request: dict[str, Any], again: Callable[[Exception], bool], inbox: _Inbox | None = None
+    ) -> tuple[dict[str, Any], float]:
+        """Repeat a request while again accepts its errors. Return the reply, and when the last attempt was sent."""
+        pause = FIRST_PAUSE
+        while True:
+            changed = self.look()
+            sent = time.monotonic()
+            try:
+                return await self.ask(subject, request, inbox), sent
+            except _TEMPORARY as error:
+                self.raise_if_final(error)
+                if not again(error):
+                    raise
+            await asyncio.wait([changed], timeout=random.uniform(pause / 2, pause))  # programs take turns
+            pause = min(2 * pause, LONGEST_PAUSE)
+
+    def raise_if_final(self, error: Exception) -> None:
+        """Raise an error if no further attempt can succeed. With a refused login, nats-py would keep trying to connect."""
+        if not self.connection.is_connected and "authorization" in str(self.connection.last_error).lower():
+            raise Refused(f"the login is wrong or revoked: {self.connection.last_error}")
+        if self.connection.is_closed:
+            raise nats.errors.ConnectionClosedError from error
+
+
+_links: dict[Any, _Link] = {}  # by connection
+
+
+@contextlib.contextmanager
+def _link_of(connection: Any) -> Iterator[_Link]:
+    """Yield the link of a connection. Its last user ends it."""
+    link = _links[connection] = _links.get(connection) or _Link(connection)
+    link.users += 1
+    try:
+        yield link
+    finally:
+        link.users -= 1
+        if not link.users:
+            _links.pop(connection).watching.cancel()
+
+
+def _start(call: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
+    """Start a task whose error needs no report."""
+    task = asyncio.create_task(call)
+    task.add_done_callback(lambda _: task.cancelled() or task.exception())
+    return task
 
 
 def _abort_at_close(connection: Any) -> None:
@@ -173,200 +261,109 @@ def _abort_at_close(connection: Any) -> None:
     transport.close = close
 
 
-async def _leave_if_hung(connection: Any) -> None:
-    """Make the connection move to another member unless its member answers a ping."""
-    writer = getattr(connection._transport, "_bare_io_writer", None)
-    if not writer or not connection.is_connected:
-        return
-    pong = asyncio.create_task(connection.flush(3600))
-    pong.add_done_callback(lambda _: pong.cancelled() or pong.exception())  # a lost connection needs no report
-    for _ in range(10):  # in steps, so that a blocked event loop does not count against the member
-        await asyncio.wait([pong], timeout=TIMEOUT / 10)
-    if pong.cancel():
-        writer.transport.abort()
-
-
-def _ping(connection: Any) -> None:
-    """Start _leave_if_hung, unless it is running."""
-    if connection not in _pings:
-        _pings[connection] = asyncio.create_task(_leave_if_hung(connection))
-        _pings[connection].add_done_callback(lambda _: _pings.pop(connection))
-
-
-async def _watched(connection: Any, call: Awaitable[Any]) -> Any:
-    """Await a call of nats-py, and ping the member if the call is slow."""
-    task = asyncio.current_task()
-    assert task
-    _abort_at_close(connection)
-    before, slow = task.cancelling(), asyncio.get_running_loop().call_later(TIMEOUT - 1, _ping, connection)
-    try:
-        return await call
-    finally:
-        slow.cancel()
-        if task.cancelling() > before:  # in Python 3.11, the call loses a cancellation that arrives with its reply
-            raise asyncio.CancelledError
-
-
-async def _ask(connection: Any, subject: str, request: dict[str, Any], valid: int = NO_MESSAGE) -> dict[str, Any]:
-    """Return the reply to a request, or raise the error in it unless that has the code valid."""
-    message = await _watched(connection, connection.request(subject, json.dumps(request).encode(), timeout=TIMEOUT))
-    reply: dict[str, Any] = json.loads(message.data)
-    if (error := reply.get("error")) and error.get("err_code") != valid:
-        raise (Refused if error["code"] in FINAL else _Outdated)(error.get("text") or error.get("description"))
-    return reply
-
-
 def _decode(fields: dict[str, str], key: str) -> bytes:
     """Return the bytes that a reply has as text or in base64."""
     return fields.get(key, "").encode() + base64.b64decode(fields.get(f"{key}_base64", ""))
 
 
-async def _load(connection: Any, subject: str, root: str) -> tuple[dict[str, Any], dict[str, bytes]]:
+class _Copy:
+    """The copy from one snapshot, and the changes that it does not show yet."""
+
+    def __init__(self, root: str, start: dict[str, Any], nodes: dict[str, bytes], began: float) -> None:
+        self.root = root
+        self.start = start
+        self.latest = Update(True, [Change("created", path, data) for path, data in nodes.items()], nodes)
+        self.latest.zxid = start["zxid"]
+        self.latest.confirmed = began
+        self.held: list[tuple[int, Change]] = []  # with their zxids
+
+    def hold(self, headers: dict[str, str], body: bytes) -> None:
+        """Keep the change in a message, if it concerns the copy."""
+        kind = headers.get("Grove-Kind", "")
+        path = unquote(headers.get("Grove-Path", ""))
+        zxid = int(headers.get("Grove-Zxid", 0))
+        if kind == "gap":
+            raise _Failed("a gap: changes are missing, or the login has other rights")
+        elsewhere = path and not f"{path}/".startswith(self.root.rstrip("/") + "/")
+        if zxid <= self.start["zxid"] or kind == "progress" or elsewhere:
+            return
+        if kind not in ("created", "changed", "deleted"):  # a skipped change, or an ACL that may hide or reveal data
+            raise _Failed(f"a message of the kind {kind}")
+        if "Grove-Truncated" in headers or "Grove-Path-Truncated" in headers:
+            raise _Failed("a message is truncated")
+        self.held.append((zxid, Change(kind, path, body)))
+
+    def release(self, reply: dict[str, Any], began: float) -> Update | None:
+        """Apply the transactions that are complete with the reply to a request from the time began, if there are any."""
+        last, inside, _ = reply["after"].partition("-")
+        unfinished = int(last) if inside else 0
+        update = None
+        if count := sum(zxid != unfinished for zxid, _ in self.held):
+            update = Update(False, [change for _, change in self.held[:count]], self.latest.nodes)
+            update.zxid = self.held[count - 1][0]
+            update.confirmed = self.latest.confirmed
+            for change in update.changes:
+                if change.kind == "deleted":
+                    update.nodes.pop(change.path, None)
+                else:
+                    update.nodes[change.path] = change.data
+            self.latest = update
+            del self.held[:count]
+        if reply["current"]:
+            self.latest.confirmed = began
+        return update
+
+
+async def mirror(connection: Any, root: str, service: str = "grove-service") -> AsyncGenerator[Update, None]:
+    """Yield a snapshot of the subtree at root, then its changes, and a new snapshot whenever a change may be missing.
+
+    service is the server's key nats.service. The server must publish all kinds of changes.
+
+    With a login to an account, the copy has the nodes that this login may read, and starts again when its roles change that.
+    Any other connection gets what the server publishes. A revoked login raises Refused.
+    """
+    with _link_of(connection) as link:
+        while True:
+            try:
+                began = time.monotonic()
+                copy = _Copy(root, *await _load(link, f"{service}.snapshot", root), began)
+                yield copy.latest
+                while True:
+                    if update := await _follow(link, f"{service}.follow", copy):
+                        yield update
+            except _TEMPORARY as error:
+                link.raise_if_final(error)
+                logging.getLogger(__name__).warning("the copy of %s is starting again: %r", root, error)
+            await asyncio.sleep(random.uniform(0.5, 1.5))  # copies that have failed together take turns
+
+
+async def _load(link: _Link, subject: str, root: str) -> tuple[dict[str, Any], dict[str, bytes]]:
     """Return the last page of a snapshot, which says where the changes continue, and the nodes of all pages."""
     nodes = {}
     while subject:
-        page = await _ask(connection, subject, {"path": root})
+        page = await link.ask(subject, {"path": root})
         for node in page["nodes"]:
             if node.get("data_truncated"):
-                raise _Outdated(f"the data of {node['path']} is larger than a message of NATS")
+                raise _Failed(f"the data of {node['path']} is larger than a message of NATS")
             nodes[node["path"]] = _decode(node, "data")
         subject = page.get("next", "")
-    if "stream" not in page and "follow" not in page:
-        raise Refused("the server publishes without JetStream")
+    if "follow" not in page:
+        raise _Failed("a copy without an account needs Grove 0.11 or later")
     return page, nodes
 
 
-async def _follow_account(connection: Any, subject: str, copy: _Copy) -> AsyncGenerator[Update, None]:
-    """Yield the changes that an account may read after the snapshot, until some may be missing."""
-    request = copy.start["follow"] | {"wait_ms": 1000}
-    while True:
-        began = time.monotonic()
-        reply = await _ask_any_member(connection, subject, request)
-        request["after"] = reply["after"]
-        for message in reply["messages"]:
-            copy.hold(message["headers"], _decode(message, "body"))
-        zxid, inside, _ = reply["after"].partition("-")
-        copy.open = int(zxid) if inside else 0
-        if update := copy.release(began, reply["current"]):
-            yield update
-        if not reply["messages"]:  # the server answers at once while many requests of the login wait
-            await asyncio.sleep(began + POLL_TIME - time.monotonic())
-
-
-async def _ask_any_member(connection: Any, subject: str, request: dict[str, Any]) -> dict[str, Any]:
-    """Repeat a request while the connection moves to another member, or while that member catches up."""
+async def _follow(link: _Link, subject: str, copy: _Copy) -> Update | None:
+    """Ask for the next changes, also while the connection moves to another member, or while that member catches up."""
     began = time.monotonic()
-    while True:
-        try:
-            return await _ask(connection, subject, request)
-        except (_Outdated, TimeoutError, nats.errors.ConnectionReconnectingError):
-            _check_login(connection)
-            if time.monotonic() - began > RESUME_TIME:
-                raise
-        await asyncio.sleep(POLL_TIME)
-
-
-async def _follow_stream(connection: Any, copy: _Copy) -> AsyncGenerator[Update, None]:
-    """Yield the changes that the shared stream has after the snapshot, until some may be missing."""
-    js, stream, following = connection.jetstream(timeout=TIMEOUT), copy.start["stream"], copy.start["sequence"]
-    adding = js.add_consumer(
-        stream,
-        filter_subjects=copy.start["subjects"],
-        deliver_policy=api.DeliverPolicy.BY_START_SEQUENCE,
-        opt_start_seq=following,
-        ack_policy=api.AckPolicy.NONE,
-        inactive_threshold=30,
-    )
-    created = await _watched(connection, adding)
-    consumer, received = await _watched(connection, js.pull_subscribe_bind(created.name, stream)), 0
-    try:
-        while True:
-            began = time.monotonic()
-            before = await _watched(connection, consumer.consumer_info())  # fails if the consumer's server has died
-            try:
-                batch = await _watched(connection, consumer.fetch(500, timeout=1))
-            except TimeoutError:
-                batch = []
-            first = following
-            for message in batch:
-                received += 1
-                if message.metadata.sequence.consumer != received:
-                    raise _Outdated("a message was lost on the way")
-                following = message.metadata.sequence.stream + 1
-                copy.hold(message.headers or {}, message.data)
-                zxid, ends = _place(message.headers or {})
-                if zxid:
-                    copy.open = 0 if ends else zxid
-            if copy.incomplete() and await _has_ended(connection, copy, following):
-                copy.open = 0
-            if received < before.delivered.consumer_seq:
-                raise _Outdated("a message was lost on the way")
-            if (await _watched(connection, js.stream_info(stream))).state.first_seq > first:
-                raise _Outdated("the stream has dropped messages that were not read")
-            current = received - copy.incomplete() >= before.delivered.consumer_seq + before.num_pending
-            if update := copy.release(began, current):
-                yield update
-    finally:
-        await consumer.unsubscribe()
-
-
-async def _has_ended(connection: Any, copy: _Copy, following: int) -> bool:
-    """Return whether the stream has the end of the open transaction, and the filters hide all messages from following on."""
-    subject = f"$JS.API.STREAM.MSG.GET.{copy.start['stream']}"
-    last = (await _ask(connection, subject, {"last_by_subj": ">"})).get("message", {})
-    lines = base64.b64decode(last.get("hdrs", "")).decode(errors="replace").split("\r\n")
-    zxid, ends = _place(dict(line.partition(": ")[::2] for line in lines))
-    if zxid < copy.open:
-        raise _Outdated("the last message of the stream does not show whether a transaction is complete")
-    if zxid == copy.open and not ends:
-        return False
-    for pattern in copy.start["subjects"]:
-        if "message" in await _ask(connection, subject, {"seq": following, "next_by_subj": pattern}):
-            return False
-    return True
-
-
-def _place(headers: Mapping[str, str]) -> tuple[int, bool]:
-    """Return the zxid of a message, and whether the message ends that transaction.
-
-    The zxid is 0 for the gap of other consumers and the message of another program, which can interrupt a transaction.
-    """
-    zxid = 0 if "Grove-Gap-Consumers" in headers else int(headers.get("Grove-Zxid", 0))
-    return zxid, int(headers.get("Grove-Idx", 0)) + 1 >= int(headers.get("Grove-Txn-Size", 0))
-
-
-def _change(root: str, after: int, headers: dict[str, str], body: bytes) -> Change | None:
-    """Return the change in a message, if it concerns the copy."""
-    kind, path = headers.get("Grove-Kind", ""), unquote(headers.get("Grove-Path", ""))
-    zxid = int(headers.get("Grove-Zxid", 0))
-    if "Grove-Gap-Consumers" in headers:  # the copy notices by itself when it falls behind
-        return None
-    if kind == "gap":
-        raise _Outdated("a gap: changes are missing, or the login has other rights")
-    if zxid <= after or kind == "progress" or (path and not _inside(path, root)):
-        return None
-    if kind not in ("created", "changed", "deleted"):  # a skipped change, or an ACL that may hide or reveal data
-        raise _Outdated(f"a message of the kind {kind}")
-    if "Grove-Truncated" in headers or "Grove-Path-Truncated" in headers:
-        raise _Outdated("a message is truncated")
-    if _has_envelope(headers, body, zxid):
-        raise _Outdated("a message has more than the data: set nats.body to raw")
-    return Change(kind, path, body)
-
-
-def _inside(path: str, root: str) -> bool:
-    return f"{path}/".startswith(root.rstrip("/") + "/")
-
-
-def _covered(path: str, roots: set[str]) -> bool:
-    """Return whether a path is at or below any of the roots."""
-    while path and path not in roots:
-        path = path.rpartition("/")[0]
-    return bool(path) or "/" in roots
-
-
-def _has_envelope(headers: Mapping[str, str], body: bytes, zxid: int) -> bool:
-    return headers.get("Content-Type", "").startswith("application/cloudevents") or body.startswith(b'{"zxid":%d,' % zxid)
+    request = copy.start["follow"]
+    reply, _ = await link.insist(subject, request | {"wait_ms": 1000}, lambda _: time.monotonic() - began < RESUME_TIME)
+    request["after"] = reply["after"]
+    for message in reply["messages"]:
+        copy.hold(message["headers"], _decode(message, "body"))
+    update = copy.release(reply, began)
+    if not reply["messages"] and not update:  # the server answers at once while many requests of the login wait
+        await asyncio.sleep(began + POLL_TIME - time.monotonic())
+    return update
 
 
 def subscribe(
@@ -377,16 +374,18 @@ def subscribe(
     on_gap: Callable[[], object],
     pool: bool = False,
     batch: int = 0,
-    stream: str = "GROVE",
-    subject: str = "grove",
+    service: str = "grove-service",
+    stream: str = "",
+    subject: str = "",
 ) -> AsyncIterable[Any]:
     """Yield each StreamChange at and below the paths, in order and at least once. Grove stores the offset under name.
 
-    A change is acknowledged when the loop asks for the next change. So a change comes again if the body raises or breaks.
+    A change counts as handled when the loop asks for the next change. So a change comes again if the body raises or breaks.
     on_gap runs at the first start and whenever changes may be missing: read your nodes again there. It may be async.
 
     With pool, all subscriptions of this name share the changes, in any order. With batch, the loop gets lists of up to so
-    many changes. stream and subject are the server's keys nats.stream and nats.subject. A revoked login raises Refused.
+    many changes. service is the server's key nats.service. stream and subject have no effect.
+    A revoked login raises Refused.
     """
     roots = {paths} if isinstance(paths, str) else set(paths)
     if not callable(on_gap):
@@ -397,168 +396,120 @@ def subscribe(
         raise ValueError(f"the paths {sorted(roots)} must be absolute paths of nodes, such as /shop")
     if not 0 <= batch <= MAX_BATCH:
         raise ValueError(f"batch must be at most {MAX_BATCH}, and not negative")
-    filters = ["gap", "skipped", "*.>" if "/" in roots else "*.%long.*"]
-    for root in roots:
-        if not _covered(root.rpartition("/")[0], roots):  # NATS refuses filters that overlap
-            tokens = quote(root, safe="/=:@+!,").replace(".", "%2E").replace("/", ".")
-            filters += [f"*{tokens}", f"*{tokens}.>"]
-    config = {
-        "durable_name": name,
-        "filter_subjects": sorted(f"{subject}.{pattern}" for pattern in filters),
-        "ack_policy": "explicit",
-        "ack_wait": 5 * 10**9,  # nanoseconds
-        "max_deliver": -1,
-        "max_ack_pending": 10 * MAX_BATCH if pool else batch or 1,
-    }
-    return _Subscription(connection, name, roots, on_gap, pool, batch, stream, config)
+    fields = {"name": name, "paths": sorted(roots), "pool": bool(pool)}
+    return _Subscription(connection, f"{service}.next", fields, on_gap, batch)
 
 
 @dataclasses.dataclass
 class _Subscription:
-    """The arguments of subscribe. Each loop gets its own generator, so it never acknowledges a change of a failed loop."""
+    """The arguments of subscribe. Each loop gets its own reader, so it never acknowledges a change of a failed loop."""
 
     connection: Any
-    name: str
-    roots: set[str]
+    subject: str
+    fields: dict[str, Any]  # of each request
     on_gap: Callable[[], object]
-    pool: bool
     batch: int
-    stream: str
-    config: dict[str, Any]
-    declared: str | None = None  # the creation time of the last consumer that has had the paths of this subscription
 
-    async def __aiter__(self) -> AsyncGenerator[Any, None]:
-        handled: set[tuple[int, str]] = set()  # the last messages, which come again if an acknowledgement is lost
-        reported, due, idle = "", 0.0, False  # idle: the last pull has waited, and got no message
-        while True:
-            try:
-                began, gap, pending = time.monotonic(), "", 0
-                long, idle = idle and began >= due, False
-                if began >= due:
-                    gap, pending = await self.declare(reported)
-                    due = began + CHECK_TIME
-                messages = [] if gap else await self.fetch(0 if self.pool else pending, long)
-            except (_Outdated, TimeoutError, nats.errors.Error) as error:
-                await _recover(self.connection, f"the subscription {self.name} is trying again", error)
-                due = 0
-                continue
-            if gap:
-                await self.report_gap()
-                reported, due = gap, 0
-                handled.clear()  # a new consumer repeats older changes, so it must also repeat the last
-            elif not messages:
-                if (rest := began + POLL_TIME - time.monotonic()) > 0:  # the consumer may be gone
-                    due = 0
-                    await asyncio.sleep(rest)
-                idle = rest <= 0
-            else:
-                working = asyncio.create_task(self.report_progress(messages))
+    def __aiter__(self) -> AsyncGenerator[Any, None]:
+        reader = _Reader(self)
+        changes = reader.run()
+        # Python closes the generator of an ended loop only later, when the program may have closed its connection.
+        weakref.finalize(changes, reader.give_back).atexit = False
+        return changes
+
+
+class _Reader:
+    """Gets the changes for one loop."""
+
+    def __init__(self, subscription: _Subscription) -> None:
+        self.of = subscription
+        self.ack = ""  # of the last page
+        self.unhandled: deque[dict[str, Any]] = deque()  # of that page; empty once another process has got them
+        self.confirmed = 0.0  # when the request was sent that has last made or renewed the claim
+
+    async def run(self) -> AsyncGenerator[Any, None]:
+        request = {"max": self.of.batch or 1, "wait_ms": 1000}
+        async with contextlib.AsyncExitStack() as at_end:
+            link = at_end.enter_context(_link_of(self.of.connection))
+            inbox = await at_end.enter_async_context(contextlib.aclosing(_Inbox(self.of.connection)))
+            at_end.callback(self.give_back)
+            while True:
+                page, self.confirmed = await self.insist(link, request, inbox)
+                self.ack = page["ack"]
+                request["wait_ms"] = page["wait_ms"]
+                if not page["changes"]:  # a server that does not wait must not cause a busy loop
+                    await asyncio.sleep(self.confirmed + FIRST_PAUSE - time.monotonic())
+                    continue
+                self.unhandled = deque(page["changes"])
+                began = time.monotonic()
+                renewing = _start(self.keep_claim(link))
                 try:
-                    items = [(m, None if _identity(m) in handled else self.read(m)) for m in messages]
-                    for is_gap, run in itertools.groupby(items, lambda item: item[1] == "gap"):
-                        while part := list(itertools.islice(run, self.batch or 1)):
-                            if is_gap:
-                                await self.report_gap()
-                            elif changes := [change for _, change in part if change]:
-                                yield changes if self.batch else changes[0]
-                            await self.answer([message for message, _ in part], b"+ACK")
+                    while items := await self.take(link):
+                        if items[0]["kind"] != "gap":
+                            yield [_change(item) for item in items] if self.of.batch else _change(items[0])
+                        elif inspect.isawaitable(result := self.of.on_gap()):
+                            await result
+                        for _ in range(min(len(items), len(self.unhandled))):
+                            self.unhandled.popleft()
                 finally:
-                    working.cancel()
-                handled = set(map(_identity, messages))
+                    renewing.cancel()
+                if not self.of.batch and not self.of.fields["pool"]:
+                    fit = int(PREFETCH_TIME * len(page["changes"]) / max(time.monotonic() - began, 1e-4))
+                    request["max"] = min(max(fit, 1), 4 * request["max"], MAX_BATCH)
 
-    async def ask(self, verb: str, request: dict[str, Any]) -> dict[str, Any]:
-        return await _ask(self.connection, f"$JS.API.CONSUMER.{verb}.{self.stream}.{self.name}", request, NO_CONSUMER)
+    async def take(self, link: _Link) -> list[dict[str, Any]]:
+        """Return the next gap or the next changes of the page, if this process still has the claim on them."""
+        if time.monotonic() - self.confirmed > TRUST_TIME:
+            await self.renew(link)
+        items = list(itertools.islice(self.unhandled, self.of.batch or 1))
+        return list(itertools.takewhile(lambda item: item["kind"] != "gap", items)) or items[:1]
 
-    async def declare(self, reported: str) -> tuple[str, int]:
-        """Create or update the consumer. Return the ID of a gap that on_gap has not seen, and the unacknowledged count."""
-        info = declared = await self.ask("INFO", {})
-        old = info.get("config", {})
-        if old and (old["ack_policy"] != "explicit" or old.get("deliver_subject")):
-            raise Refused(f"{self.name} is not a pull consumer with the ack policy explicit: remove it, or use another name")
-        gap = marked = old.get("metadata", {}).get(GAP_KEY, "")
-        if old.get("filter_subjects") != self.config["filter_subjects"]:  # a new or lost consumer, or other paths
-            if old and info["created"] == self.declared:  # a restore creates another consumer, with earlier paths
-                raise Refused(f"another process has changed the paths of {self.name}: run one version, or use two names")
-            gap = uuid.uuid4().hex
-        elif gap == reported:
-            gap = ""
-        if gap != marked or old | self.config != old:
-            config = old | self.config | {"filter_subject": "", "metadata": old.get("metadata", {}) | {GAP_KEY: gap}}
-            action = "update" if old else "create"
-            declared = await self.ask("CREATE", {"stream_name": self.stream, "config": config, "action": action})
-        self.declared = declared.get("created")
-        return gap, info.get("num_ack_pending", 0)
+    async def insist(
+        self, link: _Link, request: dict[str, Any], inbox: _Inbox | None = None
+    ) -> tuple[dict[str, Any], float]:
+        logged = ""
 
-    async def fetch(self, pending: int, long: bool) -> list[Any]:
-        """Return the messages that arrive within a second. Outside a pool, no earlier message is unacknowledged.
+        def log(error: Exception) -> bool:
+            nonlocal logged
+            if repr(error) != logged:
+                logging.getLogger(__name__).warning("the subscription %s is trying again: %r", self.of.fields["name"], error)
+            logged = repr(error)
+            return True
 
-        A long pull instead waits for a single message until the next check, because NATS replicates each pull.
-        Its heartbeats show that the member still answers.
-        """
-        connection, count = self.connection, max(self.batch, 1, pending)
-        messages: list[Any] = []
-        request = {"batch": count, "expires": 10**9}
-        if long and pending <= 1:
-            request = {"batch": 1, "expires": CHECK_TIME * 10**9, "idle_heartbeat": 10**9}
-        inbox = await _watched(connection, connection.subscribe(connection.new_inbox()))
-        try:
-            subject = f"$JS.API.CONSUMER.MSG.NEXT.{self.stream}.{self.name}"
-            await _watched(connection, connection.publish(subject, json.dumps(request).encode(), inbox.subject))
-            while len(messages) < request["batch"]:
-                message = await _watched(connection, inbox.next_msg(TIMEOUT))
-                if message.reply:
-                    messages.append(message)
-                elif (message.headers or {}).get("Status") != HEARTBEAT:  # any other status ends the batch
-                    break
-        finally:
-            with contextlib.suppress(nats.errors.Error):
-                await _watched(connection, inbox.unsubscribe())
-        ordered = messages and count > 1 and not self.pool
-        # A message that the handler does not get may be meant for a process that has changed the paths.
-        if ordered or not all(isinstance(self.read(message), StreamChange) for message in messages):
-            info = await self.ask("INFO", {})
-            moved = info.get("config", {}).get("filter_subjects") != self.config["filter_subjects"]
-            if moved or (ordered and info["num_ack_pending"] != len(messages)):
-                await self.answer(messages, b"-NAK")
-                raise _Outdated("the consumer has changed" if moved else "earlier changes are not acknowledged yet")
-        return sorted(messages, key=_identity)
+        return await link.insist(self.of.subject, self.of.fields | {"ack": self.ack} | request, log, inbox)
 
-    def read(self, message: Any) -> StreamChange | str | None:
-        """Return the change in a message, "gap", or None if the message does not concern the subscription."""
-        headers = message.headers or {}
-        kind, path, zxid = headers.get("Grove-Kind"), unquote(headers.get("Grove-Path", "")), _place(headers)[0]
-        if kind == "gap":
-            return "gap" if self.name in headers.get("Grove-Gap-Consumers", self.name).split() else None
-        if "Grove-Snapshot" in headers:  # it follows a gap
-            return None
-        if kind == "skipped" or "Grove-Path-Truncated" in headers:
-            return "gap"
-        if kind not in ("created", "changed", "deleted", "acl") or not _covered(path, self.roots):
-            return None
-        if _has_envelope(headers, message.data, zxid):
-            raise Refused("a message has more than the data: set nats.body to raw")
-        change = StreamChange(kind, path, message.data, zxid, headers.get("Nats-Msg-Id", ""), "Grove-Withheld" in headers)
-        return "gap" if "Grove-Truncated" in headers else change
-
-    async def report_gap(self) -> None:
-        if inspect.isawaitable(result := self.on_gap()):
-            await result
-
-    async def answer(self, messages: list[Any], word: bytes) -> None:
-        with contextlib.suppress(nats.errors.Error):  # NATS then delivers the messages again
-            for message in messages:
-                await _watched(self.connection, self.connection.publish(message.reply, word))
-
-    async def report_progress(self, messages: list[Any]) -> None:
-        """Keep NATS from delivering messages again while the program works on them."""
+    async def keep_claim(self, link: _Link) -> None:
+        """Renew the claim until a final error, which the next request for changes gets again."""
         while True:
-            await asyncio.sleep(1)
-            _ping(self.connection)
-            await self.answer(messages, b"+WPI")
+            await asyncio.sleep(RENEW_TIME)
+            await self.renew(link)
+
+    async def renew(self, link: _Link) -> None:
+        """Acknowledge the handled changes, and keep the others with this process. Drop them if another process has them."""
+        if self.unhandled:
+            reply, sent = await self.insist(link, {"working": self.unhandled[0]["id"]})
+            self.confirmed = max(self.confirmed, sent)
+            if reply.get("outdated"):
+                self.unhandled.clear()
+
+    def give_back(self) -> None:
+        """Acknowledge the handled changes, and let the next process have the others at once. This never waits."""
+        if not self.ack:
+            return
+        request = self.of.fields | {"ack": self.ack, "max": 0}
+        if self.unhandled:
+            request |= {"unfinished": self.unhandled[0]["id"], "batch": self.of.batch > 0}
+        self.ack = ""
+        self.unhandled.clear()
+        connection = self.of.connection
+        publishing = connection.publish(self.of.subject, json.dumps(request).encode(), connection.new_inbox())
+        # The first step puts the request into the buffer of nats-py. Without the request, the claim expires.
+        with contextlib.closing(publishing), contextlib.suppress(StopIteration, RuntimeError, nats.errors.Error):
+            publishing.send(None)
 
 
-def _identity(message: Any) -> tuple[int, str]:
-    """Return the sequence number and the time of a message. The number alone can recur after a restore."""
-    tokens = message.reply.split(".")  # $JS.ACK.[DOMAIN.ACCOUNT.]STREAM.CONSUMER.DELIVERIES.SEQUENCE.COUNT.TIME.PENDING
-    at = 5 if len(tokens) == 9 else 7
-    return int(tokens[at]), tokens[at + 2]
+def _change(item: dict[str, Any]) -> StreamChange:
+    withheld = item.get("withheld", False)
+    change = StreamChange(item["kind"], item["path"], _decode(item, "data"), int(item["zxid"]), item["id"], withheld)
+    change.deliveries = item["deliveries"]
+    return change

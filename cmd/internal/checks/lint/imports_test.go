@@ -51,7 +51,7 @@ var rules = []rule{
 	{rooms: []string{"sdk/history"}, ours: []string{"sdk", "sdk/shared/textdiff"}},
 	{rooms: []string{"sdk/recipes"}, ours: []string{"sdk", "sdk/client", "sdk/shared/durable"}},
 	{rooms: []string{"sdk/mirror", "sdk/mirror/internal/asof"}, ours: []string{"sdk", "sdk/client", "sdk/mirror/internal/asof", "sdk/shared/sleep"}},
-	{rooms: []string{"sdk/mirror/natsmirror"}, ours: []string{"sdk", "sdk/mirror/..."}, others: []string{"github.com/nats-io/nats.go/..."}},
+	{rooms: []string{"sdk/mirror/natsmirror"}, ours: []string{"sdk", "sdk/mirror/...", "sdk/shared/sleep"}, others: []string{"github.com/nats-io/nats.go"}},
 	{rooms: []string{"sdk/client/..."}, ours: []string{"sdk", "sdk/shared/digest", "sdk/shared/wire", "sdk/client/...", "sdk/shared/wire/watchext", "sdk/shared/sleep", "sdk/internal/outcome"}},
 	{rooms: []string{"sdk/plugin/..."}, ours: []string{"sdk", "sdk/budget", "sdk/plugin/...", "sdk/shared/linger"}, others: everything},
 	{rooms: []string{"sdk/sdktest"}, ours: []string{"sdk"}, others: everything},

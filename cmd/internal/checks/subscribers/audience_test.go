@@ -76,12 +76,17 @@ func (a *audience) start() {
 	})
 	t.Cleanup(a.stop)
 	for library, words := range programs {
-		names := []string{"plain", "ordered", "durable"}
+		names, servers := []string{"plain", "ordered"}, "nats-server"
+		if a.cluster.grove != "" {
+			names = append(names, "durable-library")
+			servers = "grove"
+		}
 		if library == "go" {
-			names = slices.AppendSeq(append(names[:2], "durable-library"), maps.Keys(durables))
+			names = slices.AppendSeq(names, maps.Keys(durables))
 		}
 		a.expect(library, names)
-		command := exec.Command(words[0], append(slices.Clone(words[1:]), strings.Join(a.cluster.addresses(natsOf), ","), strconv.Itoa(a.ackWait))...)
+		command := exec.Command(words[0], words[1:]...)
+		command.Args = append(command.Args, strings.Join(a.cluster.addresses(natsOf), ","), strconv.Itoa(a.ackWait), servers)
 		var complaints strings.Builder
 		command.Stderr = &complaints
 		out, err := command.StdoutPipe()
@@ -194,7 +199,8 @@ func (a *audience) awaitEvents(plainToo bool) {
 	}
 }
 
-// settle waits until the durable consumers have acknowledged all events, and stops the programs. The writer must rest.
+// settle waits until the durable consumers have acknowledged all events, and stops the programs. The subscriptions of
+// Grove's libraries acknowledge their events when they stop. The writer must rest.
 func (a *audience) settle() {
 	a.cluster.t.Helper()
 	a.awaitEvents(false)

@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -26,15 +27,15 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	if len(os.Args) == 4 && os.Args[1] == goArgument {
+	if len(os.Args) == 5 && os.Args[1] == goArgument {
 		ackWait, _ := time.ParseDuration(os.Args[3] + "s") // the test has written the number
-		subscribe(os.Args[2], ackWait)
+		subscribe(os.Args[2], ackWait, os.Args[4] == "grove")
 		return
 	}
 	os.Exit(m.Run())
 }
 
-// durables has a durable consumer for each deliver policy. The last one is that of examples/nats-worker.
+// durables has a durable consumer for each deliver policy.
 var durables = map[string]jetstream.ConsumerConfig{
 	"durable":             {},
 	"durable-last":        {DeliverPolicy: jetstream.DeliverLastPolicy},
@@ -49,7 +50,7 @@ var durables = map[string]jetstream.ConsumerConfig{
 var shortPulls = []jetstream.PullConsumeOpt{jetstream.PullExpiry(2 * time.Second), jetstream.PullHeartbeat(time.Second)}
 
 // subscribe is the program for nats.go.
-func subscribe(servers string, ackWait time.Duration) {
+func subscribe(servers string, ackWait time.Duration, atGrove bool) {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	start := func(name string, begin func(conn *nats.Conn, js jetstream.JetStream, got func(subject string)) error) {
@@ -80,21 +81,6 @@ func subscribe(servers string, ackWait time.Duration) {
 		}
 		return err
 	})
-	go start("durable-library", func(conn *nats.Conn, _ jetstream.JetStream, got func(string)) error {
-		options := natsmirror.Options{OnGap: func() error { got("gap"); return nil }}
-		go func() {
-			err := natsmirror.Subscribe(ctx, conn, "go-durable-library", []string{"/events"}, options, func(c natsmirror.StreamChange) error {
-				if event, ok := strings.CutPrefix(c.Path, "/events/"); ok {
-					got(event)
-				}
-				return nil
-			})
-			if ctx.Err() == nil {
-				log.Fatal(err)
-			}
-		}()
-		return nil
-	})
 	for name, config := range durables {
 		config.Durable, config.FilterSubject, config.AckWait = "go-"+name, events, ackWait
 		options := slices.Clone(shortPulls)
@@ -109,5 +95,25 @@ func subscribe(servers string, ackWait time.Duration) {
 			return err
 		})
 	}
-	<-ctx.Done()
+	if !atGrove {
+		<-ctx.Done()
+		return
+	}
+	var library sync.WaitGroup
+	defer library.Wait()
+	start("durable-library", func(conn *nats.Conn, _ jetstream.JetStream, got func(string)) error {
+		options := natsmirror.Options{OnGap: func() error { got("gap"); return nil }}
+		library.Go(func() {
+			err := natsmirror.Subscribe(ctx, conn, "go-durable-library", []string{"/events"}, options, func(c natsmirror.StreamChange) error {
+				if event, ok := strings.CutPrefix(c.Path, "/events/"); ok {
+					got(event)
+				}
+				return nil
+			})
+			if ctx.Err() == nil {
+				log.Fatal(err)
+			}
+		})
+		return nil
+	})
 }

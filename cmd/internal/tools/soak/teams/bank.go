@@ -25,16 +25,16 @@ import (
 	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
 
-// The bank is a subtree whose nodes have amounts. A rule keeps their sum constant. The shared stream has no spaces, so
-// the bank is public.
+// The bank is a subtree whose nodes have amounts. A rule keeps their sum constant. A client without an account gets no
+// spaces, so the bank is public.
 const (
 	bankRoot  = "/bank"
 	bankNodes = 32
 	bankSum   = 100 * bankNodes
 )
 
-// A large transfer also writes the bank's root many times. A mirror fetches 500 messages of the shared stream at once, and
-// a reply to an account has at most 1 MiB, in which these bytes take a third more.
+// A large transfer also writes the bank's root many times. A reply to a mirror has at most 1 MiB, in which these bytes take a
+// third more.
 const (
 	largeEvery    = 50 // transfers of a writer
 	paddingWrites = 600
@@ -90,7 +90,7 @@ func (ts *Teams) startBank(ctx context.Context, clients *sync.WaitGroup) {
 	zooKeeper := protocol{"zookeeper", openZooKeeper}
 	start("first writer", zooKeeper, (*user).moveAmounts)
 	start("second writer", zooKeeper, (*user).moveAmounts)
-	sources := []protocol{zooKeeper, {"nats", ts.openMovingNATS}, {"shared stream's", ts.openSharedStream}, {"plugin", openPlugin}}
+	sources := []protocol{zooKeeper, {"nats", ts.openMovingNATS}, {"anonymous", ts.openWithoutAccount}, {"plugin", openPlugin}}
 	if ts.Servers[0].MirrorFrontend != "" {
 		sources = append(sources, protocol{"second plugin's", openMirrorFrontend})
 	}
@@ -98,7 +98,7 @@ func (ts *Teams) startBank(ctx context.Context, clients *sync.WaitGroup) {
 		start("mirror", p, (*user).checkSums)
 	}
 	for _, program := range ts.Mirrors {
-		for name, l := range map[string]login{"account's": ts.bank.login(withPassword), "shared stream's": ts.withoutAccount(login{})} {
+		for name, l := range map[string]login{"account's": ts.bank.login(withPassword), "anonymous": ts.withoutAccount(login{})} {
 			u := add("mirror "+filepath.Base(program), protocol{name: name})
 			u.server = "any member"
 			clients.Go(func() { u.checkProgram(ctx, program, l) })
@@ -111,7 +111,7 @@ func (ts *Teams) withoutAccount(l login) login {
 	return l
 }
 
-func (ts *Teams) openSharedStream(ctx context.Context, l login) (conn, error) {
+func (ts *Teams) openWithoutAccount(ctx context.Context, l login) (conn, error) {
 	return ts.openMovingNATS(ctx, ts.withoutAccount(l))
 }
 

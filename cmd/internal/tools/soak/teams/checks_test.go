@@ -83,12 +83,14 @@ func TestAWatcherNeedsTheChangeOrTheEndOfItsWatch(t *testing.T) {
 	}
 }
 
-// Write 3 of five has no answer. In a story, 2@7 is write 2 with zxid 7.
+// Write 3 of five has no answer. In a story, 2@7 is write 2 with zxid 7, and 2@7x3 is its third delivery.
 func TestAConsumerNeedsEachWriteOnceOrAGap(t *testing.T) {
 	for story, want := range map[string]Check{
 		"1@1 2@2 4@4 5@5":         "",
 		"1@1 2@2 4@4 3@5 5@6":     "",
 		"1@1 2@2 2@2":             "",
+		"1@1 2@2 1@1x2 2@2x2":     "",
+		"1@1 2@2 1@1x2 1@1":       Places,
 		"1@1 gap 5@5":             "",
 		"1@1 2@2 4@4 account 2@2": "",
 		"2@2":                     Streams,
@@ -128,7 +130,8 @@ func tell(c *consumer, step string) {
 		c.see(natsmirror.StreamChange{Kind: sdk.Created, Path: PrivateNode})
 	default:
 		var number, zxid int64
-		_, _ = fmt.Sscanf(step, "%d@%d", &number, &zxid)
-		c.see(natsmirror.StreamChange{Kind: sdk.Changed, Zxid: zxid, Data: value{Team: "ann", Number: number}.encode()})
+		deliveries := 1
+		_, _ = fmt.Sscanf(step, "%d@%dx%d", &number, &zxid, &deliveries)
+		c.see(natsmirror.StreamChange{Kind: sdk.Changed, Zxid: zxid, Deliveries: deliveries, Data: value{Team: "ann", Number: number}.encode()})
 	}
 }

@@ -9,15 +9,15 @@ import (
 	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
 )
 
-const consumerName = "worker" // in all streams
+const consumerName = "worker" // for all logins
 
-// consumer subscribes to the writes of one writer in a stream of its team. It must get each acknowledged write in order, or
+// consumer subscribes to the writes of one writer with a login of its team. It must get each acknowledged write in order, or
 // a gap. Only its goroutine uses the fields.
 type consumer struct {
 	user
 	of *writer
 
-	account int   // whose stream it reads; see team.account
+	account int   // whose subscription it has; see team.account
 	begun   bool  // it has had the gap with which every subscription begins
 	reached int64 // the highest number that it has got
 	excused bool  // it may lack the writes before the next one
@@ -46,7 +46,7 @@ func (c *consumer) use(ctx context.Context, opened conn) error {
 	return fmt.Errorf("after write %d of %d: %w", c.reached, c.of.acknowledged.Load(), err)
 }
 
-// enter starts over if the team has a new account, whose stream begins where the change log does.
+// enter starts over if the team has a new account, whose subscription begins where the change log does.
 func (c *consumer) enter(account int) {
 	if account != c.account {
 		c.account, c.reached, c.excused, c.last = account, 0, true, 0
@@ -61,7 +61,7 @@ func (c *consumer) seeGap() error {
 	return nil
 }
 
-// see judges a change. Only the last write may come again, because NATS delivers it after all earlier acknowledgements.
+// see judges a change. An earlier write may come again only as a repeated delivery, after a lost acknowledgement.
 func (c *consumer) see(change natsmirror.StreamChange) {
 	got := decode(change.Data)
 	own := change.Path == c.of.path && (len(change.Data) == 0 || got.Team == c.team.name)
@@ -69,9 +69,9 @@ func (c *consumer) see(change natsmirror.StreamChange) {
 	if !own || change.Kind != sdk.Created && change.Kind != sdk.Changed {
 		return
 	}
-	c.note(Places, change.Zxid >= c.last, "got write %d at zxid %d after zxid %d", got.Number, change.Zxid, c.last)
-	c.last = change.Zxid
-	if got.Number <= c.reached { // NATS repeats a message, or a write without an answer was applied late
+	c.note(Places, change.Zxid >= c.last || change.Deliveries > 1, "got write %d at zxid %d after zxid %d", got.Number, change.Zxid, c.last)
+	c.last = max(c.last, change.Zxid)
+	if got.Number <= c.reached { // Grove repeats a change, or a write without an answer was applied late
 		return
 	}
 	lacks := c.of.acknowledgedBetween(c.reached, got.Number)

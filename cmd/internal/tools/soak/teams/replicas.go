@@ -2,7 +2,6 @@ package teams
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -11,7 +10,7 @@ import (
 )
 
 // ReplicaChecks returns a check for each stream of a team. A check returns an error unless every server has a current
-// replica of the stream and of its consumer.
+// replica of the stream.
 func (ts *Teams) ReplicaChecks() (checks []func(context.Context) error) {
 	for _, t := range ts.teams {
 		for _, kind := range []secretKind{forAccountStream, forTokenStream} {
@@ -34,12 +33,7 @@ func (t *team) checkReplicas(ctx context.Context, kind secretKind) error {
 	if err != nil {
 		return err
 	}
-	consumer, err := stream.Consumer(ctx, consumerName)
-	if err != nil {
-		return err
-	}
-	servers := len(t.all.Servers)
-	return errors.Join(CheckGroup(stream.CachedInfo().Cluster, servers), CheckGroup(consumer.CachedInfo().Cluster, servers))
+	return CheckGroup(stream.CachedInfo().Cluster, len(t.all.Servers))
 }
 
 // CheckGroup returns an error unless a stream or a consumer has a current replica on so many servers.
