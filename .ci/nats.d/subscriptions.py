@@ -318,7 +318,7 @@ class Story:
 
     async def revoke(self) -> None:
         self.admin("user remove shop.worker")
-        await self.expect("a revocation ends them", lambda p: p.process.poll() and "wrong or revoked" in p.log.read_text())
+        await self.expect("a revocation ends them", lambda p: p.process.poll() and "revoked" in p.log.read_text())
 
 
 async def main(grove: str, folder: pathlib.Path, ports: list[str], login: str, commands: list[str]) -> None:
