@@ -68,7 +68,9 @@ class Story:
         admin = folder / "users" / "admin"
         users = folder.with_suffix(".conf")
         users.write_text('authorization { users = [{user: "plain", password: "password"}] }\n')
-        flags = ["--nats.account_max_bytes", "1MiB", *(["--nats.users_file", str(users)] if login == "plain" else [])]
+        flags = ["--nats.account_max_bytes=1MiB", "--feed.max_bytes=1MiB", "--feed.disk_bytes=1MiB"]
+        if login == "plain":
+            flags.append(f"--nats.users_file={users}")
         self.nodes = start_secured(grove, folder, ports, "127.0.0.1", flags)
         os.environ["SSL_CERT_FILE"] = os.environ["NODE_EXTRA_CA_CERTS"] = str(admin / "ca.pem")
         self.tree = Tree(grove, "--profile", str(admin / "profile.yaml"))
@@ -263,8 +265,9 @@ class Story:
         await self.catch_up("move")
 
     async def fall_behind(self) -> None:
-        self.stop()
-        for i in range(16):
+        """The unread changes exceed both the change log and what Grove keeps for the account."""
+        await self.rest()
+        for i in range(40):
             await self.create(f"/shop/a/large{i}", "x" * 100_000)
         self.start("gap", ["/"])
         await self.expect("dropped changes are a gap", lambda p: p.process.poll() and p.events("gap"))

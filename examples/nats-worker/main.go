@@ -1,5 +1,6 @@
 // Nats-worker handles every change of Grove's nodes in order, also the changes that were made while it was stopped. It
-// connects only to NATS, and Grove remembers the changes that are done. It is written to be copied: change the function work.
+// connects only to NATS, and Grove remembers the changes that are done. It is written to be copied: change the function
+// work.
 //
 //	nats-worker [-url nats://127.0.0.1:4222] [-name NAME] [-n COUNT] [PATH...]
 //
@@ -54,7 +55,8 @@ func run(url, name string, paths []string, count int) error {
 		if err := work(change); err != nil {
 			return err
 		}
-		if done++; done == count {
+		done++
+		if done == count {
 			stop()
 		}
 		return nil

@@ -44,8 +44,8 @@ type reply interface{ err() error }
 // A requester is [nats.Conn.RequestWithContext], or works like it.
 type requester func(ctx context.Context, subject string, body []byte) (*nats.Msg, error)
 
-// ask returns the reply to a request that lets the server wait for some time, or the error in that reply. It fails as soon as
-// the connection breaks, because the request is then lost.
+// ask returns the reply to a request that lets the server wait for some time, or the error in that reply. It fails as soon
+// as the connection breaks, because the request is then lost.
 func ask[Reply reply](ctx context.Context, l *link, send requester, subject string, request any, wait time.Duration) (reply Reply, err error) {
 	body, err := json.Marshal(request)
 	if err != nil {

@@ -2,8 +2,8 @@
 // only tests.
 //
 // Each program runs a plain and an ordered subscriber of its NATS client, and a subscription of Grove's library. The program
-// for nats.go adds a durable consumer of JetStream for each deliver policy. A program's arguments are the servers, the seconds
-// of ack_wait for those consumers, and "grove" or "nats-server", which has no subscriptions. It ends on SIGTERM.
+// for nats.go adds a durable consumer of JetStream for each deliver policy. A program's arguments are the servers, the
+// seconds of ack_wait for those consumers, and "grove" or "nats-server", which has no subscriptions. It ends on SIGTERM.
 // It prints a line "NAME ready" when a subscriber has begun, "NAME 7" when it has got the creation of /events/7, "NAME gap"
 // at a gap, and "NAME lost" when it has lost its connection.
 //

@@ -33,8 +33,8 @@ const (
 	bankSum   = 100 * bankNodes
 )
 
-// A large transfer also writes the bank's root many times. A reply to a mirror has at most 1 MiB, in which these bytes take a
-// third more.
+// A large transfer also writes the bank's root many times. A reply to a mirror has at most 1 MiB, in which these bytes take
+// a third more.
 const (
 	largeEvery    = 50 // transfers of a writer
 	paddingWrites = 600
