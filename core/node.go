@@ -196,7 +196,7 @@ func Open(cfg Config) (*Node, error) {
 // openChanges opens the change log on disk, the earlier revisions, the unread changes and the counts of audit mode. The
 // writers of the first two start at once, because the log applies entries while it opens.
 func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) error {
-	err := errors.Join(n.changes.Load(accepts), n.revisions.Load(accepts), n.unread.Load(accepts))
+	err := errors.Join(n.unread.Load(accepts), n.changes.Load(accepts), n.revisions.Load(accepts))
 	if err == nil {
 		n.denials.Load(accepts)
 		n.background.Go(func() { n.changes.Run(ctx) })

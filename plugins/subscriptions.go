@@ -15,8 +15,12 @@ func (l *limited) subscriber(ctx context.Context, by sdk.Subscriber) (_ sdk.Subs
 	if l.name != "" {
 		by.Frontend = l.name
 	}
-	if len(by.Who) > 0 {
-		by.Who, err = l.operator(ctx, by.Who)
+	if len(by.Who) == 0 {
+		return by, nil
+	}
+	by.Who, err = l.operator(ctx, by.Who)
+	if err == nil && len(by.Who) == 0 { // the client must not get the plugin's own subscriptions
+		err = errNotLoggedIn
 	}
 	return by, err
 }

@@ -63,6 +63,14 @@ func (w *Window) Horizon() int64 {
 	return max(w.begun, w.epochs[0].last)
 }
 
+// NextHorizon returns a zxid that Horizon can reach only after many further epochs.
+func NextHorizon(w *Window) int64 {
+	if older := len(w.epochs) - maxEpochs/2; older > 0 {
+		return w.epochs[older].last
+	}
+	return 0
+}
+
 // check returns a *sdk.CompactedError when the window cannot be followed from a zxid.
 func (w *Window) check(zxid int64) error {
 	begin, replaced := w.Replaced(zxid)

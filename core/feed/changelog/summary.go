@@ -30,7 +30,8 @@ func prefixHash(path string, depth int) uint32 {
 		if path[end] != '/' {
 			continue
 		}
-		if depth--; depth == 0 {
+		depth--
+		if depth == 0 {
 			break
 		}
 	}

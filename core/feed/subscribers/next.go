@@ -162,8 +162,8 @@ func (c *call) look() (v view, err error) {
 	return v, err
 }
 
-// mustDefine reports whether the subscription is not the one that the request describes. Two waiting processes with different
-// readers leave an idle subscription alone, or they would wake each other for ever.
+// mustDefine reports whether the subscription is not the one that the request describes. Two waiting processes with
+// different readers leave an idle subscription alone, or they would wake each other for ever.
 func (c *call) mustDefine(v *view) bool {
 	if v.sub == nil || !slices.Equal(v.sub.Selection.Paths, c.paths) {
 		return true

@@ -79,7 +79,8 @@ func check(request *sdk.SubscriptionRequest) (paths []string, err error) {
 	}
 	bytes, named := 0, map[string]bool{}
 	for _, path := range request.Paths {
-		if bytes += len(path); bytes > maxPathBytes {
+		bytes += len(path)
+		if bytes > maxPathBytes {
 			return nil, invalid("paths: they have more than %d bytes", maxPathBytes)
 		}
 		if err := sdk.ValidatePath(path); err != nil {

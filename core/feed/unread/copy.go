@@ -46,7 +46,7 @@ func (k *Keeper) work(ctx context.Context) error {
 	k.cfg.Store.View(func(s *fsm.State) {
 		needs = needsOf(s)
 		zxid = s.Zxid
-		through = min(max(wanted, k.cfg.Changes.FactsAfter(s)), zxid)
+		through = min(max(wanted, k.cfg.Changes.FactsAfter(s), s.NextHorizon()), zxid)
 	})
 	if erased > zxid {
 		if err := k.noteErased(zxid); err != nil {
@@ -175,7 +175,8 @@ func (k *Keeper) backlogOf(digest string) backlog {
 func (k *Keeper) replace(digest string, blocks backlog) (err error) {
 	k.mu.Lock()
 	old := k.backlogs[digest]
-	if k.backlogs[digest] = blocks; len(blocks) == 0 {
+	k.backlogs[digest] = blocks
+	if len(blocks) == 0 {
 		delete(k.backlogs, digest)
 	}
 	k.mu.Unlock()

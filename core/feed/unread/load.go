@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core/feed/blockfiles"
+	"github.com/grove-coordination/grove/core/feed/changelog"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -22,7 +23,8 @@ const (
 )
 
 // Load finds the backlogs on disk, and rewrites the files that have another key than the present one. It drops the files
-// with a key that the data directory does not accept. The caller calls it before Run.
+// with a key that the data directory does not accept. The caller calls it before Run, and before the change
+// log loads its own files.
 //
 // Without the files of the change log, it deletes all backlogs. An operator removes a secret in that way, one member after
 // the other. So the member also notes that it must not fetch the earlier changes from the other members again.
@@ -113,8 +115,13 @@ func lastRun(blocks []*block) (run backlog) {
 	return run
 }
 
-// erase deletes all files, and leaves the note for the next start.
+// erase deletes all files, and leaves the note for the next start. A member that has never had files needs no note.
 func (k *Keeper) erase() error {
+	_, ownErr := os.Stat(k.folder.Path)
+	_, logErr := os.Stat(filepath.Join(filepath.Dir(k.folder.Path), changelog.Folder))
+	if errors.Is(ownErr, os.ErrNotExist) && errors.Is(logErr, os.ErrNotExist) {
+		return nil
+	}
 	err := errors.Join(os.RemoveAll(k.folder.Path), os.MkdirAll(k.folder.Path, 0o700))
 	if err == nil {
 		err = k.noteErased(erasedAll)

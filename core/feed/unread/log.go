@@ -91,12 +91,14 @@ func (c *collector) collect(s *fsm.State, transactions []sdk.Transaction, aclOf 
 				continue
 			}
 			e = Entry{At: e.At, Time: t.Time, Kind: change.Kind, Path: change.Path, Data: change.Data, Version: change.Version}
-			if e.Private = change.Private; e.Private {
+			if change.Private {
+				e.Private = true
 				e.ACL = aclOf(t.Zxid, i)
 			}
 			e.ShutsOut = p.shutsOut(&e)
 			shown, known := p.shows(&e, t.Zxid, false)
-			if c.take(&e, shown, known); c.full {
+			c.take(&e, shown, known)
+			if c.full {
 				return
 			}
 		}

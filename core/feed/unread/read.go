@@ -105,7 +105,8 @@ func (k *Keeper) recheck(ctx context.Context, q *Query, batch Batch, since int64
 				break
 			}
 			shown, known := p.shows(&e, since, shutOut(&e))
-			if c.take(&e, shown && !e.Hidden, known || e.Hidden); c.full {
+			c.take(&e, shown && !e.Hidden, known || e.Hidden)
+			if c.full {
 				return
 			}
 		}
@@ -114,8 +115,8 @@ func (k *Keeper) recheck(ctx context.Context, q *Query, batch Batch, since int64
 	return c.Batch, err
 }
 
-// take adds an entry that is shown or shuts the reader out. The batch ends at an entry whose permissions are unknown. If that
-// is its first position, the batch is the loss of that entry.
+// take adds an entry that is shown or shuts the reader out. The batch ends at an entry whose permissions are unknown. If
+// that is its first position, the batch is the loss of that entry.
 func (c *collector) take(e *Entry, shown, known bool) {
 	switch {
 	case !known:

@@ -119,8 +119,8 @@ func (k *Keeper) suspect(b *block) {
 	k.folder.Wake()
 }
 
-// dropDamaged deletes what a damaged block makes useless. With other members that is its whole backlog, which the member then
-// fetches. A single member keeps the later blocks.
+// dropDamaged deletes what a damaged block makes useless. With other members that is its whole backlog, which the member
+// then fetches. A single member keeps the later blocks.
 func (k *Keeper) dropDamaged() (err error) {
 	k.mu.Lock()
 	suspects := slices.Collect(maps.Keys(k.suspects))

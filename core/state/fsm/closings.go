@@ -71,6 +71,14 @@ func (x *Closings) trim(floor int64) {
 	}
 }
 
+// nextForgotten returns the zxid up to which the index will forget first, or 0 while it is less than half full.
+func (x *Closings) nextForgotten() int64 {
+	if x.bytes <= maxClosingBytes/2 {
+		return 0
+	}
+	return x.queue[len(x.queue)/2].zxid
+}
+
 func (x *Closings) forgetOldest() {
 	oldest := x.queue[0]
 	x.queue[0], x.queue, x.bytes = queuedClosing{}, x.queue[1:], x.bytes-oldest.cost

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core/auth/accounts"
+	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -86,6 +87,12 @@ func (s *State) AppliedAfter() int64 { return s.loaded }
 // an epoch, a space or a closing.
 func (s *State) Horizon() int64 {
 	return max(s.Feed.Horizon(), s.Accounts.FormerFloor(), s.closings.forgotten())
+}
+
+// NextHorizon returns a zxid that Horizon may reach after many further epochs or closings, however short the change log is.
+// A reader that needs earlier changes for long must copy them.
+func (s *State) NextHorizon() int64 {
+	return max(feed.NextHorizon(s.Feed), s.closings.applied.nextForgotten())
 }
 
 // manyKept is the number of changes at which KeepReadable makes room for all. Growing in steps allocates five times as much.

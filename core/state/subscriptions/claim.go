@@ -105,7 +105,8 @@ func (t *Table) take(s *Subscription, p Process, take *Take, at Place) (taken Cl
 	c.Singly = c.Singly || c.Deliveries >= singlyAfter
 	c.Holder = p.Holder
 	c.Deadline = at.Steady + timeout
-	if c.Gap = take.Gap; c.Gap {
+	c.Gap = take.Gap
+	if c.Gap {
 		s.Covered = at.Position.Zxid - 1
 	} else {
 		c.From = take.First

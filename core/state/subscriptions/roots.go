@@ -48,7 +48,8 @@ func (x *rootIndex) remove(s *Subscription) {
 		key := rootKey{path, s.Everywhere}
 		r := x.byPath[key]
 		delete(r.idle, s)
-		if r.count--; r.count == 0 {
+		r.count--
+		if r.count == 0 {
 			delete(x.byPath, key)
 		}
 	}

@@ -37,7 +37,8 @@ func (l *Limits) enter(user string, bytes int) (leave func(), err error) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.all -= weight
-		if l.byUser[user] -= weight; l.byUser[user] == 0 {
+		l.byUser[user] -= weight
+		if l.byUser[user] == 0 {
 			delete(l.byUser, user)
 		}
 	}, nil
