@@ -19,7 +19,7 @@ import time
 from copies import Tree, run, start_secured
 from teams import Message, Worker
 
-GUIDE = pathlib.Path(__file__).parents[2] / "cmd/grove/manual/nats-reference.md"
+GUIDE = pathlib.Path(__file__).parents[2] / "cmd/grove/manual/nats-jetstream.md"
 LIBRARIES = ("nats.go", "nats-py", "nats.js")
 CALLS = {
     "pull": "Durable pull",

@@ -232,7 +232,7 @@ var settings = []setting{
 		into(func(c *Config) *int64 { return &c.NATS.MaxBytes }, parse.Size)},
 	{"nats.account_streams", "confirmed", "give each account its own stream: true, false or spaces; confirmed and auto mean true",
 		into(func(c *Config) *string { return &c.NATS.AccountStreams }, parse.OneOf("confirmed", "auto", "true", "false", "spaces"))},
-	{"nats.account_max_bytes", "64MiB", "size of each stream that an account has for itself, at most nats.max_bytes",
+	{"nats.account_max_bytes", "64MiB", "unread changes that a subscription keeps beyond the change log; also the size of an account's JetStream stream",
 		into(func(c *Config) *int64 { return &c.NATS.AccountMaxBytes }, parse.Size)},
 	{"nats.replicas", "1", "NATS servers that keep a copy of that stream, for nats.url",
 		into(func(c *Config) *int { return &c.NATS.Replicas }, parse.UpTo(5))},

@@ -25,6 +25,7 @@ import (
 var stories = []story{
 	{resource: usage.Denials, prepare: (*team).installRule, take: (*team).breakRule, tries: 1500, end: yields, after: (*team).findDenial},
 	{resource: usage.Roles, take: (*team).addRole, tries: 110},
+	{resource: usage.Subscriptions, take: (*team).addSubscription, tries: 4200},
 	{resource: usage.NATSConsumers, take: (*team).addConsumer, tries: 300, atOnce: 1, end: closed},
 	{resource: usage.NATSStreams, take: (*team).addStream, tries: 20, atOnce: 1},
 	{resource: usage.NATSFollows, take: (*team).follow, tries: 100, end: yields, after: (*team).followOnce},
@@ -304,6 +305,19 @@ func (c *team) followOnce() {
 	if !strings.Contains(string(answer.Data), c.name) {
 		c.t.Errorf("the team gets none of its changes: %s", answer.Data)
 	}
+}
+
+func (c *team) addSubscription(ctx context.Context, i int) error {
+	conn, err := c.nats()
+	if err != nil {
+		return err
+	}
+	request := fmt.Appendf(nil, `{"name": "worker%d", "paths": [%q], "max": 0}`, i, c.path("jobs"))
+	answer, err := conn.RequestWithContext(ctx, "grove-service.next", request)
+	if err == nil && answer.Header.Get("Nats-Service-Error") != "" {
+		return errors.New(answer.Header.Get("Nats-Service-Error"))
+	}
+	return err
 }
 
 func (c *team) addConsumer(ctx context.Context, i int) error {
