@@ -18,7 +18,7 @@ import (
 // samples has a value for each flag that has no default, and refuses unset.
 var samples = map[string]string{
 	"--ttl": "1", "-t": "1", "--data": "1", "--nodes": "1", "--max-bytes": "1", "--max-nodes": "1", "--weight": "1",
-	"--keep-old": "1h", "--total": "1", "--above": "1",
+	"--keep-old": "1h", "--total": "1", "--above": "1", "--plan": "1-0123456789abcdef0123456789abcdef",
 }
 
 // Every command of the release is there with all its flags, and the flags have the same defaults.
