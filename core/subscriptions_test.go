@@ -204,6 +204,23 @@ func TestStalledProcessLearnsOfATakeover(t *testing.T) {
 	})
 }
 
+func TestRepeatedRenewalLearnsOfATakeoverToo(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		slow := subscribeToRed(w)
+		w.setTea("10")
+		slow.gets("10")
+		time.Sleep(sdk.SubscriptionTimeout + time.Second)
+		slow.another().drains("10#2")
+		for attempt := range 2 { // the first reply is lost
+			if !slow.stopAt(0, true).Outdated {
+				t.Errorf("attempt %d lets the process continue with its page", attempt+1)
+			}
+		}
+		slow.drains("gap")
+	})
+}
+
 func TestChangeThatAlwaysFailsCanBeSkipped(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := openTeams(t)
