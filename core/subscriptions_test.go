@@ -1,6 +1,7 @@
 package core
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -218,6 +219,30 @@ func TestRepeatedRenewalLearnsOfATakeoverToo(t *testing.T) {
 			}
 		}
 		slow.drains("gap")
+	})
+}
+
+// A process gives up on a distant member, and repeats its request at the leader, which has a further change. The record of the
+// first attempt then enters the log behind that of the second.
+func TestLateRecordOfAnEarlierAttemptReturnsNoChange(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		leader, followers := c.leader()
+		writer := openClient(t, c.nodes[leader], sdk.Login{})
+		p := newProcess(t, c.nodes[leader], nil, "/tea")
+		p.drains("gap")
+		c.setDistance(followers[0], 50*time.Millisecond)
+		writer.must(create("/tea", "a"))
+		time.Sleep(time.Second)
+		impatient, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		if _, err := c.nodes[followers[0]].NextChanges(impatient, p.by, p.request); err == nil {
+			t.Fatal("the distant member answers at once")
+		}
+		writer.must(set("/tea", "b"))
+		p.gets("a b")
+		time.Sleep(time.Second)
+		p.drains("")
 	})
 }
 

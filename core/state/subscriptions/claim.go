@@ -70,7 +70,7 @@ type Take struct {
 	Empty   bool         `json:"empty,omitempty"` // the range has nothing for the subscriber, so it needs no claim
 }
 
-// take carries out a Take if the process still has that offer, and returns its claim.
+// take carries out a Take if the process still has that offer, and returns its claim up to the end of the Take.
 func (t *Table) take(s *Subscription, p Process, take *Take, at Place) (taken Claim, ok bool) {
 	i, _ := s.Offer(p, at.Steady)
 	if i < 0 || take.Edition != s.Edition || take.To.Before(take.From) || at.Position.Before(take.To) {
@@ -86,7 +86,10 @@ func (t *Table) take(s *Subscription, p Process, take *Take, at Place) (taken Cl
 	if c := &s.Claims[i]; c.From != take.From || c.To.Before(take.To) || c.Gap && !take.Gap {
 		return Claim{}, false
 	}
-	s.split(i, take.To)
+	// The process may have got more of its own claim in another reply, and will then acknowledge all of it.
+	if c := &s.Claims[i]; c.Number == 0 || c.Holder != p.Holder || take.Gap || take.Empty {
+		s.split(i, take.To)
+	}
 	c := &s.Claims[i]
 	if c.Number != 0 && c.Holder != p.Holder {
 		s.depose(c.Number)
@@ -114,7 +117,9 @@ func (t *Table) take(s *Subscription, p Process, take *Take, at Place) (taken Cl
 	}
 	s.Pool = p.Pool
 	s.Delivered = at.Time
-	return *c, true
+	taken = *c
+	taken.To = take.To
+	return taken, true
 }
 
 // split ends a claim at a position. The rest of its range becomes a claim that any process may take.
