@@ -51,14 +51,14 @@ func (k *secretKeeper) serve(name string, flags []string, more func(k *secretKee
 	ok := k.t.Run(name, func(t *testing.T) {
 		k := &secretKeeper{&reloadable{t: t, ctx: k.ctx, dir: k.dir}, k.secrets}
 		k.start(flags...)
-		server, nats := "--server="+k.address("ZooKeeper clients"), k.await(0, natsStarted)
+		server := "--server=" + k.address("ZooKeeper clients")
 		for i, secret := range k.secrets {
 			path := "/secret" + strings.Repeat("x", i)
 			if i == len(k.secrets)-1 {
 				k.grove(0, path, "create", server, path, secret)
 			}
 			k.grove(0, secret, "get", server, path)
-			k.grove(0, secret, "nats", "tail", "--url", nats, "--retry", "--from", "all", "-n", "1", "grove.created."+path[1:])
+			k.expect(string(k.published("grove.created."+path[1:]).Data), secret)
 		}
 		k.awaitSnapshot(server) // this one may have begun before the secret was written
 		k.awaitSnapshot(server)

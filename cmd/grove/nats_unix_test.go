@@ -46,6 +46,10 @@ func TestLookingDoesNotWakeNATS(t *testing.T) {
 		t.Fatal("the server is awake:\n", s.logged())
 	}
 	s.expect(s.nats("tail", "--from", "all", "-n", "1"), "grove.created.before")
+	if strings.Contains(s.logged(), "JetStream is in use") {
+		t.Fatal("the tail has started JetStream:\n", s.logged())
+	}
+	s.published("grove.created.before")
 	s.await(0, "JetStream is in use")
 }
 
@@ -64,8 +68,11 @@ func TestStreamOfARestoredServerHasAGap(t *testing.T) {
 	restored.write("koanf.yaml", withSuperuser)
 	restored.start()
 	restored.grove("create", "/later")
-	restored.expect(restored.nats("tail", "--from", "all", "-n", "2"), `\ngrove.gap .*\ngrove.created.later `)
-	restored.expect(restored.nats("tail", "--from", "all", "-n", "1", "grove.snapshot.saved"), `gap: the changes after zxid 0 (?s:.*)path=/saved`)
+	restored.expect(restored.nats("tail", "--from", "all", "-n", "1"), `\ngap: the changes after zxid 0 .*\ngrove.created.later `)
+	gap, later, saved := restored.published("grove.gap"), restored.published("grove.created.later"), restored.published("grove.snapshot.saved")
+	if gap.Sequence > saved.Sequence || later.Sequence > saved.Sequence {
+		t.Errorf("the stream has the gap at %d, the change at %d and the snapshot at %d", gap.Sequence, later.Sequence, saved.Sequence)
+	}
 }
 
 // A tail finds the NATS server of its cluster, logs in with the next token of its file, and ends when there is none.

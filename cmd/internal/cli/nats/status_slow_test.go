@@ -15,7 +15,7 @@ import (
 )
 
 func TestNatsStatus(t *testing.T) {
-	url, conn := natsServer(t, 0)
+	url, conn := natsServer(t)
 	status := func(json bool) (string, error) {
 		var out bytes.Buffer
 		env := cli.NewEnv(nil, &out, &out)

@@ -26,10 +26,9 @@ func tailCommand(env *cli.Env) *cobra.Command {
 			"PATH selects the changes of a node and of all nodes below it. SUBJECT selects them as in NATS: the default\n" +
 			"'grove.>' selects all, 'grove.*.app.>' those below /app, and 'grove.deleted.>' all deletions.\n\n" +
 			"Without --from, the command prints only messages that arrive while it is connected. With --from, it reads the\n" +
-			"stream, which also has earlier messages, and misses none when the connection breaks. A line on standard error\n" +
-			"that starts with 'gap:' says when changes may be missing, for example after a restore.\n\n" +
-			"With --user or --token, the command prints what that account may read, with private nodes and its spaces.\n" +
-			"--from then reads the change log in place of the stream.",
+			"change log, which also has earlier changes, and misses none when the connection breaks. A line on standard\n" +
+			"error that starts with 'gap:' says when changes may be missing, for example after a restore.\n\n" +
+			"With --user or --token, the command prints what that account may read, with private nodes and its spaces.",
 		Example: "  grove nats tail /app\n  grove nats tail 'grove.deleted.>'\n  grove nats tail --from all -n 10",
 		Args:    cli.RangeArgs(0, 1),
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
@@ -39,7 +38,7 @@ func tailCommand(env *cli.Env) *cobra.Command {
 			if t.count < 0 {
 				return fmt.Errorf("nats tail: -n: %d is negative", t.count)
 			}
-			t.fromStream = from != ""
+			t.earlier = from != ""
 			return t.choose(append(args, prefix+".>")[0], prefix)
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -49,9 +48,9 @@ func tailCommand(env *cli.Env) *cobra.Command {
 	flags := cmd.Flags()
 	t.target.addFlags(flags)
 	flags.IntVarP(&t.count, "number", "n", 0, "end after this number of messages; 0: never")
-	flags.StringVar(&from, "from", "", "begin with the changes of this `ZXID`, or with all that are in the stream")
+	flags.StringVar(&from, "from", "", "begin with the changes of this `ZXID`, or with all that are in the change log")
 	flags.StringVar(&prefix, "prefix", defaultPrefix, "the server's nats.subject, as the `PREFIX` of the subjects of changes")
-	flags.StringVar(&t.service, "service", "grove-service", "the server's nats.service, as the `PREFIX` of an account's requests")
+	flags.StringVar(&t.service, "service", "grove-service", "the server's nats.service, as the `PREFIX` of the requests of --from")
 	return cmd
 }
 
@@ -72,11 +71,11 @@ type tail struct {
 	out  *cli.Output
 	conn *cli.Connection
 	target
-	selected   selection
-	count      int    // messages to print; 0: no limit
-	fromStream bool   // --from was given: read the stream, not only new messages
-	from       int64  // first zxid of the stream to print
-	service    string // prefix of the subjects of requests
+	selected selection
+	count    int    // messages to print; 0: no limit
+	earlier  bool   // --from was given: read the change log, not only new messages
+	from     int64  // first zxid to print
+	service  string // prefix of the subjects of requests
 }
 
 // choose selects the changes of a path or a subject, and warns if the subject seems wrong.
@@ -93,7 +92,6 @@ func (t *tail) choose(text, prefix string) error {
 }
 
 func (t *tail) run(ctx context.Context) error {
-	subject := t.selected.subject
 	conn, err := connect(ctx, t.conn, t.target, nats.Name("grove nats tail"), nats.MaxReconnects(-1),
 		nats.PingInterval(5*time.Second), // to leave a member that hangs; on a slow link the answer waits behind the messages
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { t.reportDisconnect(err) }))
@@ -102,26 +100,15 @@ func (t *tail) run(ctx context.Context) error {
 	}
 	defer conn.Close()
 	skipRefusedLogins(conn)
-	if t.fromStream {
-		err = t.printEarlier(ctx, conn, subject)
+	if t.earlier {
+		err = t.printEarlier(ctx, conn)
 	} else {
-		err = t.printLive(ctx, conn, subject)
+		err = t.printLive(ctx, conn, t.selected.subject)
 	}
 	if ctx.Err() != nil {
 		return nil // an interrupt is the normal end
 	}
 	return t.explainRefusal(t.conn, err)
-}
-
-// printEarlier prints the messages from the zxid of --from on.
-func (t *tail) printEarlier(ctx context.Context, conn *nats.Conn, subject string) error {
-	switch account, err := t.hasAccount(ctx, conn); {
-	case err != nil:
-		return err
-	case account:
-		return t.printAccount(ctx, conn, subject)
-	}
-	return t.printStream(ctx, conn, subject)
 }
 
 // reportDisconnect prints that the connection was lost. The NATS client also calls it on a normal close, with a nil error.

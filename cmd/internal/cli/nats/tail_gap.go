@@ -1,7 +1,6 @@
 package nats
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,24 +8,10 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 )
 
 // snapshotHint tells the reader how to learn what the missing changes have done.
 const snapshotHint = "a snapshot has the current nodes: see 'grove manual mirror'"
-
-// unmatchedGap returns the subject of the gaps in a stream with these subjects, or "" if the filter matches it.
-func unmatchedGap(streamSubjects []string, filter string) string {
-	for _, subject := range streamSubjects {
-		prefix, ok := strings.CutSuffix(subject, ".>")
-		if ok && strings.HasPrefix(filter, prefix+".") {
-			if rest := filter[len(prefix)+1:]; rest != ">" && rest != "*" && rest != "gap" {
-				return prefix + ".gap"
-			}
-		}
-	}
-	return ""
-}
 
 // gapBeside returns the subject of the gaps that a filter does not match, or "". It takes the tokens before the first
 // kind or wildcard for the prefix.
@@ -35,10 +20,10 @@ func gapBeside(filter string) string {
 	kind := slices.IndexFunc(tokens, func(token string) bool {
 		return slices.Contains([]string{"*", "created", "changed", "deleted", "acl"}, token)
 	})
-	if kind < 1 {
+	if kind < 1 || kind == len(tokens)-1 && tokens[kind] == "*" {
 		return ""
 	}
-	return unmatchedGap([]string{strings.Join(tokens[:kind], ".") + ".>"}, filter)
+	return strings.Join(tokens[:kind], ".") + ".gap"
 }
 
 // listenForGaps prints a warning for each gap that a plain subscription to the filter does not get.
@@ -75,19 +60,4 @@ func (t *tail) printGap(header nats.Header) {
 // warnOfGap prints which changes are missing.
 func (t *tail) warnOfGap(what string) {
 	_, _ = fmt.Fprintf(t.out.Stderr, "gap: %s; %s\n", what, snapshotHint)
-}
-
-// reportDropped prints a warning if the stream may have dropped changes that --from asks for.
-func (t *tail) reportDropped(ctx context.Context, stream jetstream.Stream) {
-	first, origin := stream.CachedInfo().State.FirstSeq, max(stream.CachedInfo().Config.FirstSeq, 1)
-	if first <= origin {
-		return
-	}
-	if oldest, err := stream.GetMsg(ctx, first); err == nil { // it may have been dropped too by now
-		zxid, err := strconv.ParseInt(oldest.Header.Get("Grove-Zxid"), 10, 64)
-		if err == nil && (zxid < t.from || zxid == t.from && oldest.Header.Get("Grove-Idx") == "0") {
-			return
-		}
-	}
-	t.warnOfGap(fmt.Sprintf("the stream has dropped its first %d messages", first-origin))
 }

@@ -2,31 +2,24 @@ package nats
 
 import (
 	"errors"
-	"io"
 	"strings"
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	adapter "github.com/grove-coordination/grove/adapters/nats"
 )
 
-// A path selects its node and those below it in their order, and no sibling, both live and from the stream. Live, the
-// user needs no permission for other nodes.
+// A path selects its node and those below it in their order, and no sibling. The user needs no permission for other nodes.
 func TestNatsTailTakesAPath(t *testing.T) {
 	subtree := &server.SubjectPermission{Allow: []string{"grove.*.a%2Eb", "grove.*.a%2Eb.>"}}
-	url, conn := natsServer(t, 0, &server.User{Username: "ben", Password: "other", Permissions: &server.Permissions{Subscribe: subtree}})
-	js, err := jetstream.New(conn)
-	if err != nil {
-		t.Fatal(err)
-	}
+	url, conn := natsServer(t, &server.User{Username: "ben", Password: "other", Permissions: &server.Permissions{Subscribe: subtree}})
 	publish := func() {
 		for i, path := range []string{"/a.b/x", "/a.bc", "/a.b", "/a/b", "/a.b/x/y"} {
 			msg := &nats.Msg{Subject: adapter.Subject("grove", "changed", path), Header: change(i + 1).Header}
 			msg.Header.Del("Grove-Path")
-			if _, err := js.PublishMsg(t.Context(), msg); err != nil {
+			if err := conn.PublishMsg(msg); err != nil {
 				t.Error(err)
 			}
 		}
@@ -36,10 +29,7 @@ grove.changed.a%2Eb zxid=3 ""
 grove.changed.a%2Eb.x.y zxid=5 ""
 `
 	if got, err := natsTail(t.Context(), &notify{call: publish}, "--url", url, "--login", "ben:other", "-n", "3", "/a.b"); err != nil || got != want {
-		t.Errorf("live: %q, %v", got, err)
-	}
-	if got, err := natsTail(t.Context(), io.Discard, "--url", url, "--from", "all", "-n", "3", "/a.b"); err != nil || got != want {
-		t.Errorf("from the stream: %q, %v", got, err)
+		t.Errorf("%q, %v", got, err)
 	}
 }
 
@@ -77,7 +67,7 @@ func TestNatsTailSaysWhenASubjectCanMatchNothing(t *testing.T) {
 
 // A subscription with two filters says when it has lost a message, and when its connection has ended.
 func TestJointSubscriptionReportsItsEnd(t *testing.T) {
-	_, conn := natsServer(t, 0)
+	_, conn := natsServer(t)
 	conn.SetErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
 	s, err := subscribe(conn, []string{"a", "a.>"})
 	if err != nil {

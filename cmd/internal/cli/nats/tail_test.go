@@ -11,17 +11,15 @@ import (
 
 	natsserver "github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 )
 
-// natsServer starts a NATS server whose stream has one message for each zxid from 1 to n. A client without a login
-// may do everything.
-func natsServer(t *testing.T, n int, users ...*natsserver.User) (url string, conn *nats.Conn) {
+// natsServer starts a NATS server without JetStream. A client without a login may do everything.
+func natsServer(t *testing.T, users ...*natsserver.User) (url string, conn *nats.Conn) {
 	t.Helper()
 	ns, err := natsserver.NewServer(&natsserver.Options{
-		Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), NoSigs: true, NoLog: true,
+		Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, NoSigs: true, NoLog: true,
 		Users: append(users, &natsserver.User{Username: "anyone"}), NoAuthUser: "anyone",
 	})
 	if err != nil {
@@ -37,18 +35,6 @@ func natsServer(t *testing.T, n int, users ...*natsserver.User) (url string, con
 		t.Fatal(err)
 	}
 	t.Cleanup(conn.Close)
-	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}}); err != nil {
-		t.Fatal(err)
-	}
-	for zxid := 1; zxid <= n; zxid++ {
-		if _, err := js.PublishMsg(t.Context(), change(zxid)); err != nil {
-			t.Fatal(err)
-		}
-	}
 	return ns.ClientURL(), conn
 }
 
@@ -65,21 +51,6 @@ func natsTail(ctx context.Context, stderr io.Writer, args ...string) (string, er
 	return clitest.Run(ctx, Commands, stderr, append([]string{"nats", "tail", "--timeout", "1m"}, args...)...)
 }
 
-func TestNatsTailReadsTheStream(t *testing.T) {
-	url, _ := natsServer(t, 20)
-	const third, fourth = "grove.created.n3 zxid=3 path=/n3 \"é3\\n\"\n", "grove.created.n4 zxid=4 path=/n4 \"é4\\n\"\n"
-	for want, args := range map[string][]string{
-		third + fourth: {"--from", "3", "-n", "2"},
-		fourth:         {"--from", "0x0", "-n", "1", "grove.*.n4"},
-		"{\"subject\":\"grove.created.n1\",\"headers\":{\"Grove-Path\":\"/n1\",\"Grove-Zxid\":\"1\"},\"body\":\"é1\\n\"}\n": {"--from", "all", "-n", "1", "--json"},
-	} {
-		got, err := natsTail(t.Context(), io.Discard, append(args, "--url", url)...)
-		if err != nil || got != want {
-			t.Errorf("%q: %q %v, want %q", args, got, err, want)
-		}
-	}
-}
-
 // notify calls a function at the first write.
 type notify struct {
 	once sync.Once
@@ -92,7 +63,7 @@ func (n *notify) Write(p []byte) (int, error) {
 }
 
 func TestNatsTailListens(t *testing.T) {
-	url, conn := natsServer(t, 3)
+	url, conn := natsServer(t)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	publish := func() {
@@ -114,48 +85,16 @@ func TestNatsTailListens(t *testing.T) {
 }
 
 func TestNatsTailRefuses(t *testing.T) {
-	url, _ := natsServer(t, 0)
+	url, _ := natsServer(t)
 	for want, args := range map[string][]string{
 		"is neither a zxid": {"--from", "soon"},
 		"is negative":       {"-n", "-1"},
 		"usage:":            {"a", "b"},
-		"no stream has":     {"--from", "all", "--url", url, "other.>"},
 		"connect to":        {"--url", "nats://127.0.0.1:1"},
 		"no NATS subject":   {"--url", url, "a..b"},
 	} {
 		if _, err := natsTail(t.Context(), io.Discard, args...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", args, err, want)
 		}
-	}
-}
-
-// The server has another stream, and creates the wanted one only after it has answered three requests: a whole attempt.
-func TestNatsTailWithRetryWaitsForItsStream(t *testing.T) {
-	url, conn := natsServer(t, 0)
-	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
-	if err != nil {
-		t.Fatal(err)
-	}
-	requests, err := conn.SubscribeSync(natsserver.JSApiStreams)
-	if err != nil || conn.FlushTimeout(time.Minute) != nil {
-		t.Fatal(err, conn.LastError())
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	var creator sync.WaitGroup
-	creator.Go(func() {
-		for range 4 {
-			if _, err := requests.NextMsgWithContext(ctx); err != nil {
-				return
-			}
-		}
-		if _, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "LATE", Subjects: []string{"late.>"}}); err == nil {
-			_ = conn.Publish("late.one", []byte("here")) // otherwise the command fails
-		}
-	})
-	got, err := natsTail(ctx, io.Discard, "--url", url, "--retry", "--from", "all", "-n", "1", "late.>")
-	stop()
-	creator.Wait()
-	if want := "late.one \"here\"\n"; err != nil || got != want {
-		t.Errorf("%q %v, want %q", got, err, want)
 	}
 }
