@@ -78,6 +78,11 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		return 0, err
 	}
 	defer release()
+	if !b.embedded && f.settings.JetStream { // the next connection may reach an upgraded server
+		if err := publisher.CheckServerVersion(b.conn.ConnectedServerVersion()); err != nil {
+			return 0, err
+		}
+	}
 	if err := f.ensureStream(ctx, host, member, b, func() {}); err != nil {
 		return 0, err
 	}
