@@ -38,4 +38,16 @@ def shows_lag(page: Page, api: Api) -> None:
     api.send("DELETE", "node?path=/orders&recursive=true")
 
 
-CHECKS = (shows_lag,)
+def shows_subscription(page: Page, api: Api) -> None:
+    """A subscription shows the change that its program has not acknowledged."""
+    page.click("NATS", "nav")
+    request = {"name": "packer", "paths": ["/parcels"]}
+    gap = json.loads(ask_nats(api, "grove-service.next", json.dumps(request)))
+    api.create("/parcels", login="")
+    ask_nats(api, "grove-service.next", json.dumps(request | {"ack": gap["ack"], "wait_ms": 20000}))
+    page.sees(".consumers", "packer")
+    page.sees(".consumers", "/parcels, delivered 1 time")
+    api.send("DELETE", "node?path=/parcels")
+
+
+CHECKS = (shows_lag, shows_subscription)

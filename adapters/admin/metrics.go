@@ -57,10 +57,10 @@ func namesUser(family *dto.MetricFamily, label *dto.LabelPair) bool {
 	return strings.HasPrefix(family.GetName(), "grove_owner_") && label.GetName() == "user"
 }
 
-// namesConsumerOwner reports whether a label has the account of some NATS consumers.
+// namesConsumerOwner reports whether a label has the account of some NATS consumers, or the name of one.
 func namesConsumerOwner(family *dto.MetricFamily, label *dto.LabelPair) bool {
-	return strings.HasPrefix(family.GetName(), "grove_frontend_nats_consumers") && label.GetName() == "account" &&
-		label.GetValue() != "(shared)" && label.GetValue() != "(others)"
+	return strings.HasPrefix(family.GetName(), "grove_frontend_nats_consumers") && (label.GetName() == "consumer" ||
+		label.GetName() == "account" && !slices.Contains([]string{"(shared)", "(anonymous)", "(others)"}, label.GetValue()))
 }
 
 // namesTeam reports whether a label has the name of a space, or that of a rule SPACE:NAME.

@@ -9,9 +9,16 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// ConsumerLister returns the consumers of NATS, shown as JSON. An operator with the right sessions gets all. Another
-// caller has logged in to some accounts, and may see the streams of accounts with some IDs.
-type ConsumerLister func(ctx context.Context, all bool, accounts []string, streams []int64) (any, error)
+// ConsumerLister returns the subscriptions and the JetStream consumers that a caller may see, shown as JSON.
+type ConsumerLister func(ctx context.Context, v ConsumerViewer) (any, error)
+
+// ConsumerViewer describes that caller.
+type ConsumerViewer struct {
+	All      bool           // it is an operator with the right sessions, and needs no other field
+	Who      []sdk.Identity // nil unless it has logged in to an account
+	Accounts []string       // whose consumers it sees on the shared stream
+	Streams  []int64        // the IDs of the streams of accounts that it may see
+}
 
 var errNoConsumers = &failure{http.StatusServiceUnavailable, "Busy", "the NATS frontend of this server does not answer: see /v1/frontends"}
 
@@ -29,19 +36,21 @@ func (h consumers) getConsumers(c *call) (any, error) {
 		return nil, err
 	}
 	if h.list == nil {
-		return nil, explained(sdk.CodeUnimplemented).saying("this server has no NATS stream: see the keys nats.enabled and nats.jetstream")
+		return nil, explained(sdk.CodeUnimplemented).saying("this server runs no NATS frontend: see the key nats.enabled")
 	}
-	var streams []int64
-	all := slices.Contains(me.Rights, access.RightSessions)
-	if !all && len(me.Accounts) > 0 {
-		if streams, err = visibleStreams(c); err != nil {
+	v := ConsumerViewer{All: slices.Contains(me.Rights, access.RightSessions)}
+	if !v.All && len(me.Accounts) > 0 {
+		if v.Who, err = c.identities(); err != nil {
+			return nil, err
+		}
+		if v.Streams, err = visibleStreams(c); err != nil {
 			return nil, err
 		}
 	}
-	if me.Token != nil && me.Token.Limit != nil { // the account's consumers on the shared stream may exceed the limit
-		me.Accounts = nil
+	if me.Token == nil || me.Token.Limit == nil { // the account's consumers on the shared stream may exceed a limit
+		v.Accounts = me.Accounts
 	}
-	list, err := h.list(c.ctx, all, me.Accounts, streams)
+	list, err := h.list(c.ctx, v)
 	if err != nil {
 		return nil, errNoConsumers
 	}

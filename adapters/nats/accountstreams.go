@@ -116,6 +116,7 @@ func (f *Frontend) newInspector() *consumers.Inspector {
 	}
 	in := &consumers.Inspector{
 		Name: s.Stream, Prefix: s.Subject, Filter: f.filter, Host: f.whole, Streams: f.allStreams, Monitor: &f.consumerMonitor, Log: f.log,
+		Servers: f.connectedServers,
 	}
 	if s.Token != "" {
 		in.Token = func(ctx context.Context) ([]sdk.Identity, error) { return s.logIn(ctx, f.whole) }
@@ -135,23 +136,13 @@ func (f *Frontend) sharedStream() []consumers.Stream {
 	return nil
 }
 
-// startFindings starts to answer the requests about consumers, for the clients without an account.
+// startFindings starts to answer the requests for findings, for the clients without an account.
 func (f *Frontend) startFindings(ctx context.Context, b *broker) (stop func(), err error) {
 	if f.consumers == nil || f.settings.Service == "" {
 		return func() {}, nil
 	}
 	answer := f.consumers.Handler(ctx, func(context.Context) ([]consumers.Stream, error) { return f.sharedStream(), nil })
-	stopFindings, err := queue.Subscribe(b.serviceConn, f.outages, f.settings.Service+".consumers", micro.DefaultQueueGroup, answer)
-	if err != nil {
-		return nil, err
-	}
-	answer = f.consumers.ManageHandler(ctx, func(context.Context) (consumers.Viewer, error) { return consumers.Viewer{Shared: true}, nil })
-	stopLists, err := queue.Subscribe(b.serviceConn, f.outages, f.settings.Service+consumers.ManageSubjects, micro.DefaultQueueGroup, answer)
-	if err != nil {
-		stopFindings()
-		return nil, err
-	}
-	return func() { stopLists(); stopFindings() }, nil
+	return queue.Subscribe(b.serviceConn, f.outages, f.settings.Service+".consumers", micro.DefaultQueueGroup, answer)
 }
 
 // debtInterval is how often a member checks whether the gaps that it has asked for are published.

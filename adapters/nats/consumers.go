@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,11 +13,13 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
+	"github.com/nats-io/nats.go/micro"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/accountstreams"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/queue"
 	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
@@ -99,7 +102,7 @@ func (f *Frontend) savedConsumers(ctx context.Context, b *broker) (shared, ofAcc
 // startListings starts to answer the server's questions for consumers, if the settings ask for that. The other end is in
 // cmd/internal/server/natsconsumers.
 func (f *Frontend) startListings(ctx context.Context) (stop func()) {
-	if f.settings.Listings == "" || f.consumers == nil {
+	if f.settings.Listings == "" {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -124,8 +127,9 @@ func (f *Frontend) answerListing(ctx context.Context, conn net.Conn) error {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	var question struct {
 		consumers.Viewer
-		AllAccounts []string // in place of a viewer: the names of all accounts
-		Filled      []int64  // likewise: the streams whose progress the server asks for
+		Subscriptions []sdk.Subscription // those of the viewer's login
+		AllAccounts   []string           // in place of a viewer: the names of all accounts
+		Filled        []int64            // likewise: the streams whose progress the server asks for
 	}
 	if err := json.NewDecoder(conn).Decode(&question); err != nil {
 		return err
@@ -138,8 +142,16 @@ func (f *Frontend) answerListing(ctx context.Context, conn net.Conn) error {
 	if question.Filled != nil {
 		return json.NewEncoder(conn).Encode(filled(ctx, b, question.Filled))
 	}
-	question.Shared = b != nil && b.server != nil && b.server.IsOpen() && f.settings.TLSCA == ""
-	return json.NewEncoder(conn).Encode(f.consumers.List(ctx, question.Viewer))
+	server := f.server.Load()
+	question.Shared = server != nil && server.IsOpen() && f.settings.TLSCA == ""
+	var more []sdk.Subscription
+	var err error
+	if question.All || question.Shared {
+		more, err = f.manager.Subscriptions(ctx, nil, sdk.SubscriptionCommand{All: question.All})
+	}
+	list := f.manager.List(ctx, question.Viewer, append(question.Subscriptions, more...))
+	list.NoteFailure(err)
+	return json.NewEncoder(conn).Encode(list)
 }
 
 // filled returns the percentage to which each of some streams is filled. It returns nil unless the embedded server serves.
@@ -161,15 +173,61 @@ func filled(ctx context.Context, b *broker, ids []int64) map[int64]int {
 	return all
 }
 
-// startConsumerMonitor starts to check the consumers for the metrics, if there is JetStream.
+// startConsumerMonitor starts to check the subscriptions and the JetStream consumers, for the metrics.
 func (f *Frontend) startConsumerMonitor(ctx context.Context) (stop func()) {
-	if f.consumers == nil {
-		return func() {}
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	var checking sync.WaitGroup
-	checking.Go(func() { f.consumerMonitor.Run(ctx, f.consumers) })
+	checking.Go(func() { f.consumerMonitor.RunSubscriptions(ctx, f.monitoredSubscriptions) })
+	if f.consumers != nil {
+		checking.Go(func() { f.consumerMonitor.Run(ctx, f.consumers) })
+	}
 	return func() { cancel(); checking.Wait() }
+}
+
+// monitoredSubscriptions returns the subscriptions of this frontend, and with the grant streams those of all accounts.
+func (f *Frontend) monitoredSubscriptions(ctx context.Context) ([]sdk.Subscription, error) {
+	all, err := f.manager.Subscriptions(ctx, nil, sdk.SubscriptionCommand{All: true})
+	if errors.Is(err, sdk.CodeNoAuth) {
+		guest, err := f.guestViewer(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return f.manager.Subscriptions(ctx, guest.Who, sdk.SubscriptionCommand{})
+	}
+	if err != nil || len(all) == 0 {
+		return nil, err
+	}
+	status, err := f.whole.Status(ctx)
+	own := cmp.Or(status.Frontend, f.Name())
+	return slices.DeleteFunc(all, func(s sdk.Subscription) bool { return s.Account == "" && s.Frontend != own }), err
+}
+
+// guestViewer returns whose subscriptions and consumers the clients without an account manage.
+func (f *Frontend) guestViewer(ctx context.Context) (v consumers.Viewer, err error) {
+	v.Shared = true
+	if f.settings.Token != "" {
+		var by sdk.Subscriber
+		by, err = f.publisherLogin.subscriber(ctx)
+		v.Who = by.Who
+	}
+	return v, err
+}
+
+// startManaging starts to answer the requests about consumers, for the clients without an account.
+func (f *Frontend) startManaging(ctx context.Context, b *broker) (stop func(), err error) {
+	if f.settings.Service == "" {
+		return func() {}, nil
+	}
+	subject := f.settings.Service + consumers.ManageSubjects
+	return queue.Subscribe(b.serviceConn, f.outages, subject, micro.DefaultQueueGroup, f.manager.Handler(ctx, f.guestViewer))
+}
+
+// connectedServers returns the members whose embedded servers are connected, while this one has streams in a NATS cluster.
+func (f *Frontend) connectedServers(ctx context.Context) []string {
+	if b := f.serving.Load(); b != nil && b.cluster != nil {
+		return b.cluster.Servers(ctx)
+	}
+	return nil
 }
 
 // allStreams returns the shared stream and those of accounts. It does not wake a server that rests.

@@ -57,15 +57,18 @@ type Frontend struct {
 	own        *treeclient.OwnHost // for the adapters' own nodes; set by Serve
 
 	consumers *consumers.Inspector // nil without JetStream; set by Serve
+	manager   *consumers.Manager   // set by Serve
 	hub       *fanout.Hub          // set by Serve
 	fence     *fence.Fence         // set by Serve
 	outages   *sdk.OutageSignal    // set by Serve
 
 	embeddedLog *slog.Logger // see Embed; nil if the adapter has a process of its own
 
+	publisherLogin  publisherLogin // set by Serve
 	openRequests    subscriptions.Limits
 	consumerMonitor consumers.Monitor
-	views           atomic.Pointer[views.Views] // of the last embedded server; nil before the first
+	server          atomic.Pointer[embedded.Server] // the last embedded server; nil before the first
+	views           atomic.Pointer[views.Views]     // of the last embedded server; nil before the first
 
 	// Only tests change these.
 	progressInterval time.Duration
@@ -189,7 +192,9 @@ func (f *Frontend) keepServing(ctx context.Context, host sdk.Host) error {
 	if f.settings.Token != "" {
 		host = f.settings.asToken(f.whole)
 	}
+	f.publisherLogin.frontend = f
 	f.consumers = f.newInspector()
+	f.manager = &consumers.Manager{Host: f.whole, Frontend: f.Name(), Inspector: f.consumers, Prefix: f.settings.Subject, Log: f.log}
 	defer f.startListings(ctx)()
 	defer f.startConsumerMonitor(ctx)()
 	if f.activator = f.openActivator(host); f.activator != nil {
@@ -274,6 +279,11 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		return err
 	}
 	defer stopFindings()
+	stopManaging, err := f.startManaging(ctx, b)
+	if err != nil {
+		return err
+	}
+	defer stopManaging()
 	direct := &directPublisher{Frontend: f, host: host, broker: b}
 	defer direct.stop()
 	if err := f.wake(ctx, member, b, direct); err != nil {

@@ -29,9 +29,8 @@ func (f *Frontend) startSubscriptions(ctx context.Context, b *broker) (stop func
 	}
 	c := f.subscriptionConfig(f.visibility)
 	c.Memory = replies.Memory{Budget: replies.NewBudget()}
-	publisher := &publisherLogin{frontend: f}
 	c.Next = func(ctx context.Context, request sdk.SubscriptionRequest) (sdk.SubscriptionPage, error) {
-		by, err := publisher.subscriber(ctx)
+		by, err := f.publisherLogin.subscriber(ctx)
 		if err != nil {
 			return sdk.SubscriptionPage{}, err
 		}

@@ -52,6 +52,7 @@ var sampleArgs = map[string]string{
 
 	"nats consumer list":   "--url nats://ADDRESS",
 	"nats consumer remove": "a --url nats://ADDRESS",
+	"nats consumer seek":   "a --skip --url nats://ADDRESS",
 }
 
 // commandLines returns a valid command line for each command that does more than print its help, by the command's name.

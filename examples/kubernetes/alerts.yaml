@@ -264,14 +264,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A NATS consumer of {{ $labels.account }} is about to lose unread messages"
-          action: "Find it with 'grove nats consumer list'. Speed up its program, or raise the size of its stream"
+          action: "Find it with 'grove nats consumer list'. Speed up its program, or raise nats.account_max_bytes"
       - alert: GroveNATSConsumerMissedChanges
         expr: max by (job, account) (grove_frontend_nats_consumers_unwell{state="missed_changes"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A stream lacks changes that a NATS consumer of {{ $labels.account }} may have needed"
-          action: "Find it with 'grove nats consumer list'. Its program must read its nodes again, and its filters need grove.gap"
+          summary: "Grove has dropped changes that a NATS consumer of {{ $labels.account }} may have needed"
+          action: "Find it with 'grove nats consumer list'. Start its program, which must read its nodes again"
       - alert: GroveNATSConsumerAbandoned
         expr: max by (job, account) (grove_frontend_nats_consumers_unwell{state="abandoned"}) > 0
         for: 10m
@@ -279,6 +279,27 @@ groups:
         annotations:
           summary: "No client uses a NATS consumer of {{ $labels.account }}"
           action: "Find it with 'grove nats consumer list'. Start its program, or run 'grove nats consumer remove'"
+      - alert: GroveNATSChangeKeepsFailing
+        expr: max by (job, account) (grove_frontend_nats_consumers_max_deliveries) >= 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A subscription of {{ $labels.account }} gets the same change again and again"
+          action: "Find it with 'grove nats consumer list'. Correct its program, or run 'grove nats consumer seek NAME --skip'"
+      - alert: GroveNATSConsumerDoesNotAnswer
+        expr: max by (job, account) (grove_frontend_nats_consumers_unwell{state="no_answer"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A JetStream consumer of {{ $labels.account }} does not answer"
+          action: "Find it with 'grove doctor', and start the members that are down"
+      - alert: GroveNATSReplicasMissing
+        expr: max by (job, server) (grove_frontend_nats_missing_replicas) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.server }} lacks replicas of JetStream streams or consumers"
+          action: "Read the log of that server, and keep the others running until it has them"
       - alert: GroveNATSConsumerCountHigh
         expr: max by (job, account) (grove_frontend_nats_consumers_limit_ratio) >= 0.8
         for: 5m

@@ -434,14 +434,39 @@ tests:
       - {series: 'grove_frontend_nats_consumers_unwell{state="missed_changes", job="grove", instance="a:9180", account="well"}', values: 0x15}
       - {series: 'grove_frontend_nats_consumers_limit_ratio{job="grove", instance="a:9180", account="dan"}', values: 1x15}
       - {series: 'grove_frontend_nats_consumers_limit_ratio{job="grove", instance="a:9180", account="well"}', values: 0.7x15}
+      - {series: 'grove_frontend_nats_consumers_max_deliveries{job="grove", instance="a:9180", account="fay"}', values: 10x15}
+      - {series: 'grove_frontend_nats_consumers_max_deliveries{job="grove", instance="a:9180", account="well"}', values: 9x15}
+      - {series: 'grove_frontend_nats_consumers_unwell{state="no_answer", job="grove", instance="a:9180", account="gus"}', values: 1x15}
+      - {series: 'grove_frontend_nats_missing_replicas{job="grove", instance="a:9180", server="n2"}', values: 3x15}
     alert_rule_test:
+      - eval_time: 6m
+        alertname: GroveNATSChangeKeepsFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, account: fay}
+            exp_annotations:
+              summary: "A subscription of fay gets the same change again and again"
+              action: "Find it with 'grove nats consumer list'. Correct its program, or run 'grove nats consumer seek NAME --skip'"
+      - eval_time: 3m
+        alertname: GroveNATSConsumerDoesNotAnswer
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, account: gus}
+            exp_annotations:
+              summary: "A JetStream consumer of gus does not answer"
+              action: "Find it with 'grove doctor', and start the members that are down"
+      - eval_time: 12m
+        alertname: GroveNATSReplicasMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, server: n2}
+            exp_annotations:
+              summary: "n2 lacks replicas of JetStream streams or consumers"
+              action: "Read the log of that server, and keep the others running until it has them"
       - eval_time: 3m
         alertname: GroveNATSConsumerMissedChanges
         exp_alerts:
           - exp_labels: {severity: warning, job: grove, account: eve}
             exp_annotations:
-              summary: "A stream lacks changes that a NATS consumer of eve may have needed"
-              action: "Find it with 'grove nats consumer list'. Its program must read its nodes again, and its filters need grove.gap"
+              summary: "Grove has dropped changes that a NATS consumer of eve may have needed"
+              action: "Find it with 'grove nats consumer list'. Start its program, which must read its nodes again"
       - eval_time: 12m
         alertname: GroveNATSConsumerLags
         exp_alerts:
@@ -455,7 +480,7 @@ tests:
           - exp_labels: {severity: warning, job: grove, account: ben}
             exp_annotations:
               summary: "A NATS consumer of ben is about to lose unread messages"
-              action: "Find it with 'grove nats consumer list'. Speed up its program, or raise the size of its stream"
+              action: "Find it with 'grove nats consumer list'. Speed up its program, or raise nats.account_max_bytes"
       - eval_time: 12m
         alertname: GroveNATSConsumerAbandoned
         exp_alerts:

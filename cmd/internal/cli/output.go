@@ -81,6 +81,16 @@ func FormatTime(millis int64) string {
 	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z07:00")
 }
 
+// ParseTime parses an RFC 3339 time, or a local time without a zone, whose seconds are optional.
+func ParseTime(text string) (at time.Time, ok bool) {
+	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04"} {
+		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil && !at.IsZero() {
+			return at, true
+		}
+	}
+	return time.Time{}, false
+}
+
 // FormatUse returns a text such as "12 of 100", or "12" if the limit is 0.
 func FormatUse(used, limit int64) string {
 	if limit == 0 {

@@ -2,7 +2,9 @@ package doctor
 
 import (
 	"fmt"
+	"iter"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -17,6 +19,12 @@ const (
 	missedChanges = "missed_changes" // the state of a consumer whose stream has dropped changes that it may have needed
 
 	splitGroup = "split_group" // the state of a plain queue group that can get duplicates
+
+	noAnswer        = "no_answer"        // the state of a JetStream consumer without a leader
+	missingReplicas = "missing_replicas" // the state of a NATS server that lacks replicas of streams or consumers
+
+	failing       = "failing" // the state of a subscription that gets the same change again and again
+	maxDeliveries = 10
 )
 
 // ConsumerFault counts the NATS consumers of one owner that need the same attention.
@@ -24,6 +32,9 @@ type ConsumerFault struct {
 	Account string `json:"account,omitempty"` // the label of the metrics; empty for a caller that may not see it
 	State   string `json:"state"`
 	Amount  int    `json:"amount"` // of consumers; for too_many, in percent of their limit; for unwanted, of the messages
+
+	Names  []string `json:"names,omitempty"`  // of some of the consumers, for no_answer
+	Server string   `json:"server,omitempty"` // for missing_replicas
 
 	// Group and Client name a subscriber, for split_group.
 	Group  string `json:"group,omitempty"`
@@ -35,7 +46,15 @@ func ConsumerFaults(metrics []sdk.Metric) (faults []ConsumerFault) {
 	for _, m := range metrics {
 		switch {
 		case m.Name == "nats_consumers_unwell" && m.Value > 0:
-			faults = append(faults, ConsumerFault{Account: m.Labels["account"], State: m.Labels["state"], Amount: int(m.Value)})
+			f := ConsumerFault{Account: m.Labels["account"], State: m.Labels["state"], Amount: int(m.Value)}
+			if f.State == noAnswer {
+				f.Names = silentConsumers(metrics, f.Account)
+			}
+			faults = append(faults, f)
+		case m.Name == "nats_missing_replicas" && m.Value > 0:
+			faults = append(faults, ConsumerFault{Server: m.Labels["server"], State: missingReplicas, Amount: int(m.Value)})
+		case m.Name == "nats_consumers_max_deliveries" && m.Value >= maxDeliveries:
+			faults = append(faults, ConsumerFault{Account: m.Labels["account"], State: failing, Amount: int(m.Value)})
 		case m.Name == "nats_consumers_limit_ratio" && m.Value >= maxConsumerUsage:
 			faults = append(faults, ConsumerFault{Account: m.Labels["account"], State: tooMany, Amount: int(100 * m.Value)})
 		case m.Name == "nats_split_queue_groups":
@@ -49,14 +68,25 @@ func ConsumerFaults(metrics []sdk.Metric) (faults []ConsumerFault) {
 	return faults
 }
 
+// silentConsumers returns the sorted names of an account's consumers that do not answer.
+func silentConsumers(metrics []sdk.Metric, account string) (names []string) {
+	for _, m := range metrics {
+		if m.Name == "nats_consumers_silent" && m.Labels["account"] == account {
+			names = append(names, m.Labels["consumer"])
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // withoutOwners returns one fault for each state, for a caller that may not see the names of others.
 func withoutOwners(faults []ConsumerFault) (merged []ConsumerFault) {
 	for _, f := range faults {
-		i := slices.IndexFunc(merged, func(m ConsumerFault) bool { return m.State == f.State })
+		i := slices.IndexFunc(merged, func(m ConsumerFault) bool { return m.State == f.State && m.Server == f.Server })
 		switch {
 		case i < 0:
-			merged = append(merged, ConsumerFault{State: f.State, Amount: f.Amount})
-		case f.State == tooMany, f.State == unwanted:
+			merged = append(merged, ConsumerFault{State: f.State, Server: f.Server, Amount: f.Amount})
+		case f.State == tooMany, f.State == unwanted, f.State == failing:
 			merged[i].Amount = max(merged[i].Amount, f.Amount)
 		default:
 			merged[i].Amount += f.Amount
@@ -89,14 +119,52 @@ func (p *Probe) ShowLosses(original Probe, accounts []string) {
 
 // checkConsumers reports the NATS consumers that need attention, once for all members.
 func checkConsumers(found *Findings, probes []Probe) {
-	seen := map[[3]string]bool{}
-	for i := range probes {
-		for _, frontend := range probes[i].Frontends {
-			for _, f := range frontend.Consumers {
-				key := [3]string{frontend.Name, f.Account, f.State}
-				if !seen[key] {
+	for frontend, f := range distinctFaults(probes) {
+		if f.State != noAnswer && f.State != missingReplicas {
+			f.report(found, frontend)
+		}
+	}
+}
+
+// checkJetStream reports the consumers that do not answer, and the servers that lack replicas. No team causes these faults, so
+// every caller gets a warning.
+func checkJetStream(found *Findings, probes []Probe) {
+	for frontend, f := range distinctFaults(probes) {
+		check, owner, where := "nats", f.owner(), ""
+		if frontend != natsFrontend {
+			check = "frontends"
+			owner = "the frontend " + frontend
+			where = " for " + owner
+		}
+		names := ""
+		if len(f.Names) > 0 {
+			names = strings.Trim(fmt.Sprintf("%q", f.Names), "[]")
+		}
+		const help = "start the NATS servers that are down, and see 'grove nats consumer list'"
+		switch {
+		case f.State == noAnswer && f.Amount == 1:
+			found.warn(check, help, "1 JetStream consumer of %s does not answer: %s", owner, names)
+		case f.State == noAnswer:
+			found.warn(check, help, "%d JetStream consumers of %s do not answer: %s", f.Amount, owner, names)
+		case f.State == missingReplicas:
+			found.warn(check, "keep the other servers running until it has them, and read its log if that lasts",
+				"%s lacks replicas of JetStream streams and consumers%s (%d)", f.Server, where, f.Amount)
+		}
+	}
+}
+
+// distinctFaults returns each fault once, with the name of its frontend.
+func distinctFaults(probes []Probe) iter.Seq2[string, ConsumerFault] {
+	return func(yield func(string, ConsumerFault) bool) {
+		seen := map[[4]string]bool{}
+		for i := range probes {
+			for _, frontend := range probes[i].Frontends {
+				for _, f := range frontend.Consumers {
+					key := [4]string{frontend.Name, f.Account, f.State, f.Server}
+					if !seen[key] && !yield(frontend.Name, f) {
+						return
+					}
 					seen[key] = true
-					f.report(found, frontend.Name)
 				}
 			}
 		}
@@ -133,13 +201,16 @@ func (f ConsumerFault) report(found *Findings, frontend string) {
 		if f.Client != "" {
 			group = fmt.Sprintf("the NATS queue group %q of %s, with the client %s,", f.Group, owner, f.Client)
 		}
-		add("let the workers share a durable pull consumer", "%s gets each change once for each member and login that it uses", group)
+		add("let the workers share a subscription, with the option pool", "%s gets each change once for each member and login that it uses", group)
+	case failing:
+		add(list+", then correct its program, or run grove nats consumer seek NAME --skip",
+			"a subscription of %s has got the same change %d times", owner, f.Amount)
 	case missedChanges:
 		add(list, "%d %s may have missed changes", f.Amount, noun)
 	case "abandoned":
 		add(remove, "%d %s abandoned", f.Amount, consumers)
 	case "near_limit":
-		add(list, "%d %s near the stream's limit, beyond which it drops unread messages", f.Amount, consumers)
+		add(list, "%d %s near the limit beyond which Grove drops unread changes", f.Amount, consumers)
 	default:
 		add(list, "%d %s %s", f.Amount, consumers, f.State)
 	}
@@ -151,6 +222,8 @@ func (f ConsumerFault) owner() string {
 		return "this cluster"
 	case "(shared)":
 		return "the shared stream"
+	case "(anonymous)":
+		return "clients without an account"
 	case "(others)":
 		return "further accounts"
 	}

@@ -55,8 +55,41 @@ func TestDoctorNamesAQueueGroupWithoutFailing(t *testing.T) {
 	} {
 		var found Findings
 		checkConsumers(&found, []Probe{{Vitals: Vitals{Frontends: []Frontend{{Name: natsFrontend, Consumers: visible}}}}})
-		if len(found) != 1 || found[0].State != OK || !strings.HasPrefix(found[0].Text, want) || !strings.Contains(found[0].Help, "durable pull") {
+		if len(found) != 1 || found[0].State != OK || !strings.HasPrefix(found[0].Text, want) || !strings.Contains(found[0].Help, "pool") {
 			t.Errorf("got %+v, want %s", found, want)
 		}
+	}
+}
+
+func TestDoctorDoesNotConfirmNATSWhileAConsumerIsSilent(t *testing.T) {
+	probe := Probe{Vitals: Vitals{Frontends: []Frontend{{Name: natsFrontend, Consumers: ConsumerFaults([]sdk.Metric{
+		{Name: "nats_consumers_unwell", Labels: map[string]string{"account": "ann", "state": "no_answer"}, Value: 1},
+		{Name: "nats_consumers_silent", Labels: map[string]string{"account": "ann", "consumer": "worker"}, Value: 1},
+		{Name: "nats_missing_replicas", Labels: map[string]string{"server": "n2"}, Value: 4},
+	})}}}}
+	const lack = "n2 lacks replicas of JetStream streams and consumers (4)"
+	for want, p := range map[string]Probe{
+		`1 JetStream consumer of ann does not answer: "worker"`: probe, "1 JetStream consumer of this cluster does not answer": probe.Redacted(),
+	} {
+		var found Findings
+		checkJetStream(&found, []Probe{p, p})
+		confirmFrontends(&found, []Probe{p, p})
+		checkConsumers(&found, []Probe{p, p})
+		if !slices.EqualFunc(found, []string{want, lack}, func(f Finding, text string) bool { return f.Text == text && f.State == Warning }) {
+			t.Errorf("got %+v, want %s", found, want)
+		}
+	}
+}
+
+func TestDoctorNamesTheOwnerOfAChangeThatKeepsFailing(t *testing.T) {
+	var metrics []sdk.Metric
+	for account, deliveries := range map[string]float64{"(anonymous)": 12, "ben": 9} {
+		metrics = append(metrics, sdk.Metric{Name: "nats_consumers_max_deliveries", Labels: map[string]string{"account": account}, Value: deliveries})
+	}
+	var found Findings
+	checkConsumers(&found, []Probe{{Vitals: Vitals{Frontends: []Frontend{{Name: natsFrontend, Consumers: ConsumerFaults(metrics)}}}}})
+	const want = "a subscription of clients without an account has got the same change 12 times"
+	if len(found) != 1 || found[0].State != Warning || found[0].Text != want || !strings.Contains(found[0].Help, "seek NAME --skip") {
+		t.Errorf("got %+v", found)
 	}
 }

@@ -59,6 +59,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	found.okIfNone("files", "there are file descriptors for more connections")
 	checkWeakRules(found, probes)
 	found.okIfNone("validators", "no validator fails")
+	checkJetStream(found, probes)
 	confirmFrontends(found, probes)
 	noteMixedBuilds(found, probes)
 	checkConsumers(found, probes)

@@ -233,7 +233,7 @@ func (b *backend) openRelay(ctx context.Context, conf *core.Config, settings con
 	if mayJoinNATS(&settings) {
 		conf.Link = b.relay.Serve
 	}
-	if consumers := b.natsConsumers(&settings); consumers != nil {
+	if consumers := b.natsConsumers(); settings.JetStream {
 		conf.Consumers, conf.StreamProgress = consumers.Names, consumers.AddProgress
 	}
 	return nil

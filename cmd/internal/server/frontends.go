@@ -47,7 +47,7 @@ type frontendOptions struct {
 	startup       *startup
 	logs          func() doctor.Logs
 	providers     *openid.Verifier
-	consumers     *natsconsumers.Client // nil without a stream
+	consumers     *natsconsumers.Client // nil without NATS
 	natsProfiles  *nats.Relay           // nil without a NATS process
 }
 

@@ -59,8 +59,15 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 		Frontends: func(super bool) any { return visibleFrontends(opts.pluginStates(), super) },
 	}
 	if opts.consumers != nil {
-		conf.Consumers = func(ctx context.Context, all bool, accounts []string, streams []int64) (any, error) {
-			return opts.consumers.List(ctx, all, accounts, streams)
+		conf.Consumers = func(ctx context.Context, v http.ConsumerViewer) (_ any, err error) {
+			var own []sdk.Subscription
+			if v.Who != nil {
+				own, err = opts.node.ManageSubscriptions(ctx, sdk.Subscriber{Who: v.Who}, sdk.SubscriptionCommand{Do: sdk.ListSubscriptions})
+				if err != nil {
+					return nil, err
+				}
+			}
+			return opts.consumers.List(ctx, v.All, v.Accounts, v.Streams, own...)
 		}
 	}
 	if opts.ports.httpTLS != nil {

@@ -92,9 +92,9 @@ func newRelay(ctx context.Context, c config.NATS) (*nats.Relay, error) {
 	return nats.NewRelayOn(listener), nil
 }
 
-// natsConsumers returns the client with which the server lists the consumers, or nil without a stream.
-func (b *backend) natsConsumers(c *config.NATS) *natsconsumers.Client {
-	if b.relay == nil || !c.JetStream {
+// natsConsumers returns the client with which the server lists the consumers, or nil without NATS.
+func (b *backend) natsConsumers() *natsconsumers.Client {
+	if b.relay == nil {
 		return nil
 	}
 	return natsconsumers.New(b.relay.DialConsumers)

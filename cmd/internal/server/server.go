@@ -152,7 +152,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		embedNATS(specs)
 		natsProfiles = nil
 	}
-	consumers := backend.natsConsumers(&cfg.NATS)
+	consumers := backend.natsConsumers()
 	meters.Registry.MustRegister(followEtcd(specs))
 	specsOf := func(now *config.Config) ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, now, memory) }
 	control.readSpecs.Store(new(func() ([]plugins.Spec, func(), error) {

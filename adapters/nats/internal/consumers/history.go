@@ -9,6 +9,7 @@ import (
 
 // The states of a consumer that needs attention. It has the first one that applies.
 const (
+	noAnswer      = "no_answer"      // it has no leader, or its server is down
 	abandoned     = "abandoned"      // no client uses it
 	nearLimit     = "near_limit"     // the stream will soon drop its unread messages, or does so already
 	lagging       = "lagging"        // a message has waited for maxLag

@@ -36,7 +36,7 @@ func (m *Monitor) holdingsOf(in *Inspector, s Stream, now reading, declared map[
 		owner := in.Quota.ownerOf(c.Name)
 		h.byOwner[owner], existing[c.Name] = append(h.byOwner[owner], c), true
 	}
-	if now.silent == 0 {
+	if len(now.silent) == 0 {
 		in.Quota.keepOnly(existing)
 	}
 	return h

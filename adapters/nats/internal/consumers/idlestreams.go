@@ -90,6 +90,9 @@ func (i *IdleStreams) candidates(ctx context.Context, account string, onlyOwn bo
 
 // unused reports whether nobody has read a stream for long.
 func (c checked) unused() bool {
+	if len(c.silent) > 0 {
+		return false
+	}
 	for _, r := range c.consumers {
 		if r.state != abandoned {
 			return false
@@ -105,7 +108,7 @@ func (i *IdleStreams) inspect(ctx context.Context, s Stream) (finished, forLong 
 		return false, false
 	}
 	now, err := i.Inspector.read(ctx, s)
-	if err != nil || now.silent > 0 {
+	if err != nil || len(now.silent) > 0 {
 		return false, false
 	}
 	for _, c := range now.consumers {
@@ -115,6 +118,7 @@ func (i *IdleStreams) inspect(ctx context.Context, s Stream) (finished, forLong 
 	}
 	state := i.Inspector.Monitor.last(s.ID)
 	state.history = state.next(time.Now(), stream.CachedInfo(), 0, now.consumers)
+	state.silent = nil
 	return true, state.unused()
 }
 

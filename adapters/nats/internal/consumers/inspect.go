@@ -84,21 +84,24 @@ type Inspector struct {
 	// Streams returns all streams that can have consumers now. It wakes none.
 	Streams func(ctx context.Context) ([]Stream, error)
 
+	// Servers returns the members whose embedded servers are connected, or none outside a NATS cluster. It may be nil.
+	Servers func(ctx context.Context) []string
+
 	// Token returns the identities of the publisher's token. It is nil without one.
 	Token func(ctx context.Context) ([]sdk.Identity, error)
 }
 
 // Handler returns what answers a request with the findings in some streams.
 func (in *Inspector) Handler(ctx context.Context, streams func(context.Context) ([]Stream, error)) nats.MsgHandler {
-	return in.paced(ctx, func(*nats.Msg) *nats.Msg { return in.answer(ctx, streams) })
+	return paced(ctx, in.Prefix, func(*nats.Msg) *nats.Msg { return in.answer(ctx, streams) })
 }
 
-// paced returns a handler that sends an answer to each request, and pauses after it.
-func (in *Inspector) paced(ctx context.Context, answer func(request *nats.Msg) *nats.Msg) nats.MsgHandler {
+// paced returns a handler that sends an answer to each request, and pauses after it. Prefix is that of the changes.
+func paced(ctx context.Context, prefix string, answer func(request *nats.Msg) *nats.Msg) nats.MsgHandler {
 	return func(request *nats.Msg) {
 		_ = request.Sub.SetPendingLimits(maxWaiting, maxRequest) // fails only after the subscription's end
 		// On an external server, the reply has the publisher's permissions.
-		if request.Reply == "" || request.Reply[0] == '$' || strings.HasPrefix(request.Reply, in.Prefix+".") {
+		if request.Reply == "" || request.Reply[0] == '$' || strings.HasPrefix(request.Reply, prefix+".") {
 			return
 		}
 		began := time.Now()

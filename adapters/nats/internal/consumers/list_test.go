@@ -11,19 +11,21 @@ import (
 type answering struct {
 	jetstream.JetStream
 	answers nameLister
+	group   *jetstream.ClusterInfo // of the stream
 }
 
 func (a answering) Stream(context.Context, string) (jetstream.Stream, error) {
-	return answeringStream{answers: a.answers}, nil
+	return answeringStream{answers: a.answers, group: a.group}, nil
 }
 
 type answeringStream struct {
 	jetstream.Stream
 	answers nameLister
+	group   *jetstream.ClusterInfo
 }
 
-func (answeringStream) CachedInfo() *jetstream.StreamInfo {
-	return &jetstream.StreamInfo{State: jetstream.StreamState{Consumers: 2}}
+func (s answeringStream) CachedInfo() *jetstream.StreamInfo {
+	return &jetstream.StreamInfo{Cluster: s.group, Config: jetstream.StreamConfig{Replicas: 3}, State: jetstream.StreamState{Consumers: 2}}
 }
 
 func (s answeringStream) ListConsumers(context.Context) jetstream.ConsumerInfoLister {
@@ -57,11 +59,15 @@ func (l nameLister) Info() <-chan *jetstream.ConsumerInfo {
 }
 
 func TestDuplicateDoesNotHideASilentConsumer(t *testing.T) {
-	in := Inspector{Monitor: &Monitor{}, Streams: func(context.Context) ([]Stream, error) {
+	m := Manager{Inspector: &Inspector{Monitor: &Monitor{}, Streams: func(context.Context) ([]Stream, error) {
 		return []Stream{{JetStream: answering{answers: nameLister{"a", "a"}}}}, nil
-	}}
-	got := in.List(t.Context(), Viewer{All: true})
-	if len(got.Consumers) != 1 || got.Note != "some consumers cannot be read now: 1 of a stream do not answer" {
+	}}}
+	got := m.List(t.Context(), Viewer{All: true}, nil)
+	if len(got.Consumers) != 2 || got.Consumers[0].Name != "b" || got.Consumers[0].State != noAnswer ||
+		got.Note != `some consumers cannot be read now: "b" does not answer` {
 		t.Errorf("got %+v", got)
+	}
+	if got := m.List(t.Context(), Viewer{Streams: []int64{7}}, nil); len(got.Consumers) != 0 || got.Note != "" {
+		t.Errorf("another team gets %+v", got)
 	}
 }

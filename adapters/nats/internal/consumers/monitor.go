@@ -3,6 +3,8 @@ package consumers
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,24 +20,32 @@ import (
 )
 
 const (
-	checkInterval  = 30 * time.Second // from the end of one check of all streams to the start of the next
-	firstInterval  = time.Second      // the same while NATS starts
-	parallelChecks = 4
+	checkInterval   = 30 * time.Second // from the end of one check of all streams to the start of the next
+	firstInterval   = time.Second      // the same while NATS starts
+	serversInterval = 2 * time.Second  // between two looks at which servers are connected
+	parallelChecks  = 4
 )
 
-// Monitor checks all consumers at intervals, so that reading the metrics costs NATS nothing. Many goroutines may use it.
+// Monitor checks all subscriptions and consumers at intervals, so that reading the metrics costs nothing. Many goroutines may
+// use it.
 type Monitor struct {
 	owners owners
 
-	mu      sync.Mutex        // guards the fields below, which each check replaces
-	streams map[int64]checked // by the ID of the stream
-	metrics []sdk.Metric
-	uses    []usage.Use
+	mu            sync.Mutex        // guards the fields below, which each check replaces
+	streams       map[int64]checked // by the ID of the stream
+	current       []checked         // the same; nil while this member cannot reach the streams
+	subscriptions totals
+	metrics       []sdk.Metric
+	uses          []usage.Use
 }
 
 // checked holds the result of the last check of a stream.
 type checked struct {
 	history
+	at         time.Time
+	owners     map[string]string // of all consumers, by their names; "" for an unknown owner
+	silent     []string          // the consumers that have not answered
+	lacks      map[string]lack   // by the name of the server
 	sample     sample
 	totals     totals
 	uses       share.Report
@@ -43,21 +53,59 @@ type checked struct {
 	emptySince time.Time // since when no check has found a consumer; zero if the last one has
 }
 
-// Run checks the streams of an inspector until ctx ends. After NATS has started, the streams appear and elect their leaders
-// one by one, so the interval begins short and grows.
+// intervalAfter returns the time until the next check. It begins short and grows.
+func intervalAfter(started time.Time) time.Duration {
+	return min(max(time.Since(started)/2, firstInterval), checkInterval)
+}
+
+// Run checks the streams of an inspector until ctx ends. The streams elect their leaders one by one after NATS has started,
+// and after a server has come or gone. So the interval is short again then, and whenever the faults change.
 func (m *Monitor) Run(ctx context.Context, in *Inspector) {
-	started := time.Now()
-	for sleep.For(ctx, min(max(time.Since(started)/2, firstInterval), checkInterval)) {
+	var servers []string
+	faults := faultsOf(nil)
+	for started := time.Now(); ctx.Err() == nil; {
+		if now := in.awaitOtherServers(ctx, servers, intervalAfter(started)); !slices.Equal(now, servers) {
+			servers = now
+			started = time.Now()
+		}
 		streams, err := in.Streams(ctx)
-		if err == nil {
-			m.checkAll(ctx, in, streams)
+		if err != nil {
+			started = time.Now()
+			m.update(func() { m.current, m.uses = nil, nil }) // the other members know better
 			continue
 		}
-		started = time.Now()
-		m.mu.Lock()
-		m.metrics, m.uses = nil, nil // the other members know better
-		m.mu.Unlock()
+		if now := faultsOf(m.checkAll(ctx, in, streams, servers)); now != faults {
+			faults = now
+			started = time.Now()
+		}
 	}
+}
+
+// awaitOtherServers returns the sorted servers when they differ from the known ones, or after a timeout.
+func (in *Inspector) awaitOtherServers(ctx context.Context, known []string, timeout time.Duration) []string {
+	for end := time.Now().Add(timeout); sleep.For(ctx, min(time.Until(end), serversInterval)); {
+		var now []string
+		if in.Servers != nil {
+			now = slices.Sorted(slices.Values(in.Servers(ctx)))
+		}
+		if !slices.Equal(now, known) || !time.Now().Before(end) {
+			return now
+		}
+	}
+	return known
+}
+
+// update changes the results, and derives the metrics from them.
+func (m *Monitor) update(change func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	change()
+	sum := totals{}
+	sum.addAll(m.subscriptions)
+	for _, result := range m.current {
+		sum.addAll(result.totals)
+	}
+	m.metrics = append(sum.metrics(), faultMetrics(m.current)...)
 }
 
 // Metrics returns the results of the last check. The caller must not change them.
@@ -83,42 +131,44 @@ func (m *Monitor) last(stream int64) checked {
 	return m.streams[stream]
 }
 
-func (m *Monitor) checkAll(ctx context.Context, in *Inspector, streams []Stream) {
+func (m *Monitor) checkAll(ctx context.Context, in *Inspector, streams []Stream, servers []string) []checked {
 	results := make([]checked, len(streams))
 	var checking errgroup.Group
 	checking.SetLimit(parallelChecks)
 	for i, s := range streams {
 		checking.Go(func() error {
-			results[i] = m.check(ctx, in, s)
+			results[i] = m.check(ctx, in, s, servers)
 			return nil
 		})
 	}
 	_ = checking.Wait() // no check returns an error
-	byID, sum, uses := map[int64]checked{}, totals{}, share.Report{}
+	byID, uses := map[int64]checked{}, share.Report{}
 	for i, result := range results {
 		byID[streams[i].ID] = result
 		for user, use := range result.uses {
 			uses.Add(share.Owner{User: user}, int(use.Amount), int(use.Limit))
 		}
-		for account, t := range result.totals {
-			sum.add(account, t)
-		}
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.streams, m.metrics, m.uses = byID, sum.metrics(), uses.Uses(usage.NATSConsumers)
+	m.update(func() {
+		m.streams, m.current = byID, results
+		m.uses = uses.Uses(usage.NATSConsumers)
+	})
+	return results
 }
 
-// check returns the state of a stream's consumers. It repeats the last one if they cannot be read, as during an election.
-func (m *Monitor) check(ctx context.Context, in *Inspector, s Stream) checked {
+// check returns the state of a stream's consumers. If the stream does not answer, those of the last check are silent.
+func (m *Monitor) check(ctx context.Context, in *Inspector, s Stream, servers []string) checked {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	last := m.last(s.ID)
 	now, err := in.read(ctx, s)
 	if err != nil {
-		return last
+		next := last
+		next.totals = totals{}
+		next.addSilent(slices.Sorted(maps.Keys(last.owners)))
+		return next
 	}
-	if len(now.consumers) == 0 {
+	if len(now.consumers)+len(now.silent) == 0 {
 		return checked{emptySince: cmp.Or(last.emptySince, time.Now())}
 	}
 	var subjects float64
@@ -131,13 +181,22 @@ func (m *Monitor) check(ctx context.Context, in *Inspector, s Stream) checked {
 		m.owners.resolve(ctx, declared)
 	}
 	next := checked{history: last.next(time.Now(), now.stream, subjects, now.consumers), totals: totals{}}
+	next.lacks = lacksOf(now, servers, last.lacks)
+	next.at = time.Now()
+	next.owners = map[string]string{}
+	for _, name := range now.silent {
+		next.owners[name] = cmp.Or(s.Account, last.owners[name])
+	}
+	next.addSilent(now.silent)
 	next.totals.add(s.Account, total{limitUsed: fraction(uint64(now.stream.State.Consumers), in.maxConsumers(now.stream))})
 	for _, c := range now.consumers {
 		owner := s.Account
 		if s.ID == 0 {
 			owner = m.owners.find(declared[c.Name])
 		}
+		next.owners[c.Name] = owner
 		t := totalOf(next.consumers[c.Name].state, unfinished(c))
+		t.inJetStream = 1
 		if !missedAt(ctx, in.Prefix, now.source, c).IsZero() {
 			t.count(missedChanges)
 		}
@@ -152,6 +211,16 @@ func (m *Monitor) check(ctx context.Context, in *Inspector, s Stream) checked {
 	next.sample = in.sampleStream(ctx, s, now, last.sample)
 	next.totals.add(s.Account, total{unwanted: next.sample.unwanted})
 	return next
+}
+
+// addSilent notes the consumers that do not answer.
+func (c *checked) addSilent(names []string) {
+	c.silent = names
+	for _, name := range names {
+		t := totalOf(noAnswer, 0)
+		t.inJetStream = 1
+		c.totals.add(c.owners[name], t)
+	}
 }
 
 // maxConsumers returns how many consumers a stream takes from anybody, or no positive number if that is unknown.

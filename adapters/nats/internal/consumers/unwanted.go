@@ -33,7 +33,7 @@ func (in *Inspector) sampleStream(ctx context.Context, s Stream, now reading, pr
 		return sample{}
 	}
 	own, err := in.Host.StreamOf(ctx, s.Reader, false)
-	if err != nil || now.silent > 0 {
+	if err != nil || len(now.silent) > 0 {
 		return previous
 	}
 	if !slices.ContainsFunc(own.Paths, func(path string) bool { return !belowAny(path, wanted) }) {

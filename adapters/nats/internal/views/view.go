@@ -219,8 +219,8 @@ func (w *view) startRequests(server *embedded.Server, conn *nats.Conn) error {
 		streams := func(ctx context.Context) ([]consumers.Stream, error) { return w.visibleStreams(ctx, server) }
 		_, err = conn.Subscribe(w.Service+".consumers", w.Consumers.Handler(w.life, streams))
 	}
-	if err == nil && w.Consumers != nil {
-		_, err = conn.Subscribe(w.Service+consumers.ManageSubjects, w.Consumers.ManageHandler(w.life, w.consumerViewer))
+	if err == nil {
+		_, err = conn.Subscribe(w.Service+consumers.ManageSubjects, w.Manager.Handler(w.life, w.consumerViewer))
 	}
 	if err == nil && w.Requests {
 		err = keep(service.Start(w.life, conn, service.Config{

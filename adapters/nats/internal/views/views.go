@@ -52,6 +52,7 @@ type Config struct {
 
 	Subscriptions subscriptions.Config // a view sets Next and Memory
 
+	Manager      *consumers.Manager
 	Consumers    *consumers.Inspector      // nil without JetStream
 	Durables     *consumers.Durables       // likewise
 	UseJetStream func()                    // likewise; is called for each request that waits for the stream of an account

@@ -145,10 +145,8 @@ func parseMoment(text string) (m offline.Moment, err error) {
 	if m.Zxid, err = strconv.ParseInt(text, 0, 64); err == nil && m.Zxid > 0 {
 		return m, nil
 	}
-	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04"} {
-		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil && !at.IsZero() {
-			return offline.Moment{Time: at}, nil
-		}
+	if at, ok := cli.ParseTime(text); ok {
+		return offline.Moment{Time: at}, nil
 	}
 	return m, fmt.Errorf("--until: %q is neither a zxid, such as 0x68a72033c9c06, nor a time, such as 2026-01-31T12:00:00Z", text)
 }

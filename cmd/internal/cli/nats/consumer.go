@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,24 +21,34 @@ const sharedStream = "shared"
 
 func consumerCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
-		Use: "consumer", Short: "List and remove your JetStream consumers",
-		Long: "List and remove your JetStream consumers. An account has those in its own stream and in the streams of its tokens,\n" +
-			"and those that it has declared on the shared stream. A token with --allow has those in its stream, and an\n" +
-			"administrator all. A client without an account has those of the shared stream, within its permissions in NATS.",
+		Use: "consumer", Short: "List, remove and move your subscriptions and JetStream consumers",
+		Long: "List, remove and move your subscriptions and JetStream consumers. An account has its own and those of its tokens,\n" +
+			"and the owner of a space also those of its service accounts. A token with --allow has only its own, and an\n" +
+			"administrator all. A client without an account has the subscriptions of such clients, and the consumers of the\n" +
+			"shared stream, within its permissions in NATS.",
 	},
-		withConsumers(env, listConsumers, &cobra.Command{
-			Use: "list", Short: "Print your consumers, sorted by lag", Args: cli.RangeArgs(0, 0),
-			Long: "Print your consumers, those that are furthest behind first. PENDING counts the messages that a consumer has not\n" +
-				"got, and UNACKED those that it has not acknowledged. STATE is ok, lagging, near_limit, missed_changes or\n" +
-				"abandoned; see 'grove manual nats-operations'. The command does not wake an idle NATS server.",
-		}),
-		withConsumers(env, removeConsumer, &cobra.Command{
-			Use: "remove NAME", Short: "Delete a consumer and its offset", Args: cli.RangeArgs(1, 1),
-			Long: "Delete a consumer, and its place in the stream. Stop its program first, which may otherwise declare it again.\n" +
-				"If several of your streams have that name, choose one with --stream.",
+		withConsumers(env, listConsumers, withStream(&cobra.Command{
+			Use: "list", Short: "Print your subscriptions and consumers, sorted by lag", Args: cli.RangeArgs(0, 0),
+			Long: "Print your subscriptions and JetStream consumers, those that are furthest behind first. A subscription has an ID,\n" +
+				"and a consumer a STREAM. PENDING counts the changes that it has not got, and UNACKED those that it has not\n" +
+				"acknowledged. DELIVERIES says how often a subscription has got the oldest of those. STATE is ok, lagging,\n" +
+				"near_limit, missed_changes, abandoned or no_answer; see 'grove manual nats-operations'. The command fails if a\n" +
+				"consumer does not answer, and names the members that lack replicas. It does not start JetStream.",
+		})),
+		withConsumers(env, removeConsumer, withStream(&cobra.Command{
+			Use: "remove NAME", Short: "Delete a subscription or a consumer, and its offset", Args: cli.RangeArgs(1, 1),
+			Long: "Delete a subscription or a JetStream consumer, and its offset. Stop its program first, which would create it again.\n" +
+				"If several have that name, choose a subscription with --id, or a consumer with --stream.",
 			Example: "  grove nats consumer remove worker\n  grove nats consumer remove worker --stream shared",
-		}),
+		})),
+		seekCommand(env),
 	)
+}
+
+// withStream gives a command the flag that selects JetStream consumers.
+func withStream(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().String("stream", "", "only the JetStream consumers of the stream with this `ID`, or shared")
+	return cmd
 }
 
 // consumerAction is what a command does with the consumers that its arguments select.
@@ -46,11 +58,12 @@ type consumerAction func(ctx context.Context, out *cli.Output, client consumerCl
 func withConsumers(env *cli.Env, action consumerAction, cmd *cobra.Command) *cobra.Command {
 	var server target
 	server.addFlags(cmd.Flags())
-	stream := cmd.Flags().String("stream", "", "only the stream with this `ID`, or shared")
+	id := cmd.Flags().String("id", "", "only the subscription with this `ID`")
 	service := cmd.Flags().String("service", "grove-service", "`PREFIX` of the server's requests, its key nats.service")
 	cmd.ValidArgsFunction = cobra.NoFileCompletions
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		which, err := selectConsumers(*stream, args)
+		stream, _ := cmd.Flags().GetString("stream") // "" for a command without that flag
+		which, err := selectConsumers(stream, *id, args)
 		if err != nil {
 			return cli.UsageError(err)
 		}
@@ -73,12 +86,21 @@ func withConsumers(env *cli.Env, action consumerAction, cmd *cobra.Command) *cob
 	return cmd
 }
 
-// selectConsumers parses the value of --stream, and a name if there is one.
-func selectConsumers(stream string, names []string) (which consumerSelection, err error) {
+// selectConsumers parses the values of --stream and --id, and a name if there is one.
+func selectConsumers(stream, id string, names []string) (which consumerSelection, err error) {
 	if len(names) > 0 {
 		which.Name = names[0]
 		if which.Name == "" {
 			return which, errors.New("the name of the consumer is empty")
+		}
+	}
+	if id != "" {
+		which.ID, err = strconv.ParseInt(id, 10, 64)
+		if err != nil || which.ID <= 0 {
+			return which, fmt.Errorf("--id: %q is no ID from 'grove nats consumer list'", id)
+		}
+		if stream != "" {
+			return which, errors.New("--id selects a subscription, and --stream JetStream consumers: give only one")
 		}
 	}
 	switch stream {
@@ -100,16 +122,22 @@ func listConsumers(ctx context.Context, out *cli.Output, client consumerClient, 
 	if err != nil {
 		return err
 	}
+	for _, server := range slices.Sorted(maps.Keys(list.MissingReplicas)) {
+		fmt.Fprintf(out.Stderr, "%s lacks replicas of these JetStream streams and consumers (%d): see 'grove doctor'\n",
+			printable(server), list.MissingReplicas[server])
+	}
 	if out.JSON {
 		return cmp.Or(out.PrintJSON(list.Consumers), list.incomplete())
 	}
-	err = out.PrintTable("STREAM\tOWNER\tCONSUMER\tPENDING\tUNACKED\tSTATE\tLAST DELIVERY", func(row func(...any)) {
+	err = out.PrintTable("STREAM\tOWNER\tCONSUMER\tPENDING\tUNACKED\tSTATE\tLAST DELIVERY\tDELIVERIES\tID", func(row func(...any)) {
 		for _, c := range list.Consumers {
 			last := "-"
 			if c.LastDelivery != 0 {
 				last = cli.FormatTime(c.LastDelivery)
 			}
-			row(c.streamID(), cmp.Or(c.Owner, "-"), printable(c.Name), c.Pending, c.AckPending, cmp.Or(c.State, "ok"), last)
+			answers := c.State != "no_answer"
+			row(c.streamID(), cmp.Or(c.Owner, "-"), printable(c.Name), cell(c.Pending, answers), cell(c.AckPending, answers),
+				cmp.Or(c.State, "ok"), last, cell(c.Deliveries, c.ID != 0), cell(c.ID, c.ID != 0))
 		}
 	})
 	for _, c := range list.Consumers {
@@ -119,6 +147,14 @@ func listConsumers(ctx context.Context, out *cli.Output, client consumerClient, 
 		}
 	}
 	return cmp.Or(err, list.incomplete())
+}
+
+// cell returns a value for a table, or a dash if it is not known.
+func cell(value any, known bool) any {
+	if !known {
+		return "-"
+	}
+	return value
 }
 
 // printable quotes a name that has control characters.
@@ -134,10 +170,13 @@ func removeConsumer(ctx context.Context, _ *cli.Output, client consumerClient, w
 	switch {
 	case err != nil:
 		return err
-	case list.Note != "" && (which.Stream == nil || len(list.Consumers) == 0): // the user may mean one that is missing
-		return fmt.Errorf("nothing is removed: %w", list.incomplete())
+	case list.Note != "" && (which.Stream == nil && which.ID == 0 || len(list.Consumers) == 0): // the user may mean one that is missing
+		return fmt.Errorf("nothing is removed unless you choose with --id or --stream: %w", list.incomplete())
 	case len(list.Consumers) == 0:
 		return fmt.Errorf("you have no consumer %q there: see 'grove nats consumer list'", which.Name)
+	case len(list.Consumers) > 1 && slices.ContainsFunc(list.Consumers, func(c listedConsumer) bool { return c.ID != 0 }):
+		return fmt.Errorf("%d subscriptions or consumers have the name %q: choose one from 'grove nats consumer list' with --id or --stream",
+			len(list.Consumers), which.Name)
 	case len(list.Consumers) > 1:
 		return fmt.Errorf("%d streams have a consumer %q: choose one from 'grove nats consumer list' with --stream", len(list.Consumers), which.Name)
 	}

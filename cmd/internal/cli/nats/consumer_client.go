@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// consumerClient sends the requests consumer.list and consumer.remove.
+// consumerClient sends the requests consumer.list, consumer.remove and consumer.seek.
 type consumerClient struct {
 	conn    *nats.Conn
 	service string // the prefix of their subjects
@@ -24,8 +24,10 @@ type consumerClient struct {
 
 // consumerSelection is the body of those requests. An empty field selects all.
 type consumerSelection struct {
-	Stream *int64 `json:"stream,omitempty"`
-	Name   string `json:"name,omitempty"`
+	Stream        *int64 `json:"stream,omitempty"`
+	Name          string `json:"name,omitempty"`
+	ID            int64  `json:"id,omitempty"`            // of a subscription
+	Subscriptions bool   `json:"subscriptions,omitempty"` // no JetStream consumers
 }
 
 // consumerList is the reply to consumer.list.
@@ -33,6 +35,8 @@ type consumerList struct {
 	Consumers []listedConsumer `json:"consumers"`
 	Note      string           `json:"note"`      // why consumers are missing
 	DeleteIn  string           `json:"delete_in"` // the name of the stream, for a client without an account
+
+	MissingReplicas map[string]int `json:"missing_replicas"` // by server
 }
 
 // incomplete returns an error if consumers are missing.
@@ -43,7 +47,7 @@ func (l consumerList) incomplete() error {
 	return errors.New(l.Note)
 }
 
-// listedConsumer describes one consumer.
+// listedConsumer describes a subscription or a JetStream consumer.
 type listedConsumer struct {
 	Stream       int64  `json:"stream,omitempty"` // 0 for the shared one
 	Owner        string `json:"owner,omitempty"`
@@ -55,10 +59,22 @@ type listedConsumer struct {
 	State        string `json:"state,omitempty"`
 	MissedAt     int64  `json:"missed_at,omitempty"`
 	LastDelivery int64  `json:"last_delivery,omitempty"`
+
+	// Only a subscription has these.
+	ID         int64    `json:"id,omitempty"`
+	Paths      []string `json:"paths,omitempty"`
+	Limit      []string `json:"limit,omitempty"`
+	Pool       bool     `json:"pool,omitempty"`
+	Zxid       int64    `json:"zxid,omitempty"`
+	Deliveries int      `json:"deliveries,omitempty"`
+	OldestPath string   `json:"oldest_path,omitempty"`
 }
 
-// streamID returns the value of --stream that selects the consumer's stream.
+// streamID returns the value of --stream that selects the consumer's stream, or a dash for a subscription.
 func (c listedConsumer) streamID() string {
+	if c.ID != 0 {
+		return "-"
+	}
 	if c.Stream == 0 {
 		return sharedStream
 	}
@@ -71,7 +87,7 @@ func (c consumerClient) list(ctx context.Context, which consumerSelection) (list
 	return list, err
 }
 
-// remove deletes a consumer. With the name of a stream it asks JetStream, and otherwise Grove.
+// remove deletes a subscription or a consumer. With the name of a stream it asks JetStream for a consumer, and otherwise Grove.
 func (c consumerClient) remove(ctx context.Context, consumer listedConsumer, stream string) (err error) {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -81,8 +97,11 @@ func (c consumerClient) remove(ctx context.Context, consumer listedConsumer, str
 			c.flags.NoteUnanswered()
 		}
 	}()
+	if consumer.ID != 0 {
+		return c.request(ctx, "remove", consumerSelection{ID: consumer.ID}, new(struct{}))
+	}
 	if stream == "" {
-		return c.request(ctx, "remove", consumerSelection{&consumer.Stream, consumer.Name}, new(struct{}))
+		return c.request(ctx, "remove", consumerSelection{Stream: &consumer.Stream, Name: consumer.Name}, new(struct{}))
 	}
 	js, err := jetstream.New(c.conn)
 	if err != nil {
@@ -105,12 +124,12 @@ type serviceError struct{ code, text string }
 
 func (e serviceError) Error() string { return e.text }
 
-func (c consumerClient) request(ctx context.Context, verb string, which consumerSelection, reply any) error {
-	body, _ := json.Marshal(which) // cannot fail
+func (c consumerClient) request(ctx context.Context, verb string, request, reply any) error {
+	body, _ := json.Marshal(request) // cannot fail
 	msg, err := c.conn.RequestWithContext(ctx, c.service+".consumer."+verb, body)
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
-		return fmt.Errorf("%w: the server needs nats.jetstream, and the nats.service of --service", err)
+		return fmt.Errorf("%w: --service must be the server's nats.service", err)
 	case err != nil:
 		return err
 	case msg.Header.Get(micro.ErrorHeader) != "":

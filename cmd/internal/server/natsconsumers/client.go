@@ -11,13 +11,14 @@ import (
 	"net"
 	"time"
 
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
 const (
 	listingTimeout  = 5 * time.Second // for a whole listing
 	progressTimeout = 2 * time.Second // the NATS process waits a second for each stream, and for all at once
-	maxListingBytes = 4 << 20
+	maxListingBytes = 16 << 20
 )
 
 // Client is the server's end.
@@ -31,6 +32,8 @@ type viewer struct {
 	Accounts []string
 	Streams  []int64
 
+	Subscriptions []sdk.Subscription `json:",omitempty"` // of the viewer's login
+
 	AllAccounts []string `json:",omitempty"` // in place of the other fields; see SendAccounts
 	Filled      []int64  `json:",omitempty"` // likewise; see AddProgress
 }
@@ -40,8 +43,9 @@ func New(dial func(ctx context.Context) (net.Conn, error)) *Client { return &Cli
 
 // List returns the consumers as JSON. With all it has every one. Otherwise it has those of some streams of accounts, and
 // of the shared stream those that some accounts have declared, or all if that stream is open to every client.
-func (c *Client) List(ctx context.Context, all bool, accounts []string, streams []int64) (json.RawMessage, error) {
-	return c.request(ctx, viewer{All: all, Accounts: accounts, Streams: streams})
+// It also has the given subscriptions, and those of clients without an account if NATS is open to every client.
+func (c *Client) List(ctx context.Context, all bool, accounts []string, streams []int64, own ...sdk.Subscription) (json.RawMessage, error) {
+	return c.request(ctx, viewer{All: all, Accounts: accounts, Streams: streams, Subscriptions: own})
 }
 
 // AddProgress sets the field Filled of some streams, if the NATS process answers. It implements core.Config.StreamProgress.

@@ -25,7 +25,7 @@ func (c *Client) Names(ctx context.Context, streams []int64) (names []string, co
 	for _, consumer := range listing.Consumers {
 		name := fmt.Sprintf("%q of %s (stream %d)", consumer.Name, consumer.Account, consumer.Stream)
 		switch {
-		case consumer.Stream == 0: // every listing has the shared stream if that stream is open
+		case consumer.Stream == 0: // an open server lists its shared stream and the subscriptions without an account
 		case consumer.Durable:
 			names = append(names, name)
 		default:
