@@ -59,7 +59,8 @@
 //     its last consumer (unused.go). Only ways 1, 3 and 5 need it.
 //   - Package cluster joins the members' servers into one NATS cluster, and package relay carries their connections.
 //   - Package failover shortens the consumers' pause when a member goes. Package outage says when clients must leave one.
-//   - Package health checks that changes reach the stream and its copies. Package consumers monitors and removes consumers.
+//   - Package health checks that changes reach the stream and its copies. Package consumers monitors and manages
+//     subscriptions and consumers. Package takeover turns the consumer of an older library into a subscription.
 //   - Package consumers also saves durable consumers in the tree, and declares them again in a replaced stream.
 //     Package missing ends the pulls for the consumers that were not saved.
 //

@@ -130,6 +130,7 @@ func (f *Frontend) newViews(server *embedded.Server) embedded.Accounts {
 	c.Bucket, c.Fence = s.KV, f.fence
 	c.Subscriptions = f.subscriptionConfig(message.ShowAll)
 	c.Manager = f.manager
+	c.Takeover, c.Source = f.takeoverConfig(), f.embeddedSource
 	f.server.Store(server)
 	if f.consumers != nil {
 		c.Durables = f.durablesOf(server, server.NATS.ClusterName() == "")

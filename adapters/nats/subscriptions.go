@@ -46,7 +46,14 @@ func (f *Frontend) startSubscriptions(ctx context.Context, b *broker) (stop func
 		c.Wait = subscriptions.ExternalWait
 		c.Outages = f.outages
 	}
-	return subscriptions.Start(ctx, b.serviceConn, c)
+	var stopTakeover func()
+	c.Next, stopTakeover = f.withTakeover(b, c.Next)
+	stopRequests, err := subscriptions.Start(ctx, b.serviceConn, c)
+	if err != nil {
+		stopTakeover()
+		return nil, err
+	}
+	return func() { stopRequests(); stopTakeover() }, nil
 }
 
 // tokenInterval is the least time between two logins with the publisher's token. The Grove server delays the logins after

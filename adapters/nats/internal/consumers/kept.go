@@ -84,3 +84,31 @@ func (n *Names) enqueue(d declaration) (hadRoom bool) {
 		return false
 	}
 }
+
+// Has reports whether the tree has the settings of a consumer in the stream with an ID, which is 0 for the shared stream.
+func (d *Durables) Has(ctx context.Context, stream int64, name string) (bool, error) {
+	status, err := d.Host.Status(ctx)
+	if err != nil {
+		return false, err
+	}
+	_, saved, err := d.read(ctx, d.pathOf(stream, d.Names.stream, status))
+	if errors.Is(err, sdk.CodeNoAuth) { // a frontend without its identity saves no consumers
+		return false, nil
+	}
+	_, has := saved.Consumers[name]
+	return has, err
+}
+
+// IsOf reports whether an account has declared or read a consumer of the shared stream. For the account "", it reports
+// whether no account has declared it.
+func (n *Names) IsOf(ctx context.Context, account string, c *jetstream.ConsumerInfo) (bool, error) {
+	declared, err := n.read(ctx, []*jetstream.ConsumerInfo{c})
+	if errors.Is(err, sdk.CodeNoAuth) { // a frontend that may not read the declarations has stored none
+		return true, nil
+	}
+	last, hash := declared[c.Name], digest(c.Name, account)
+	if account == "" {
+		return last.Account == "" || last.Created.Before(c.Created), err
+	}
+	return last.Account == hash || slices.Contains(last.Readers, hash), err
+}

@@ -63,9 +63,13 @@ func intervalAfter(started time.Time) time.Duration {
 func (m *Monitor) Run(ctx context.Context, in *Inspector) {
 	var servers []string
 	faults := faultsOf(nil)
-	for started := time.Now(); ctx.Err() == nil; {
-		if now := in.awaitOtherServers(ctx, servers, intervalAfter(started)); !slices.Equal(now, servers) {
-			servers = now
+	for started := time.Now(); ; {
+		connected := in.awaitOtherServers(ctx, servers, intervalAfter(started))
+		if ctx.Err() != nil {
+			return
+		}
+		if !slices.Equal(connected, servers) {
+			servers = connected
 			started = time.Now()
 		}
 		streams, err := in.Streams(ctx)

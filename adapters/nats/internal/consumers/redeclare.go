@@ -30,12 +30,17 @@ const (
 // a record of its consumers, or have outlived a restore. Its clients may have deleted those consumers.
 func isRecent(info *jetstream.StreamInfo) bool { return time.Since(info.Created) < time.Hour }
 
+// IsRedeclaring reports whether a stream will get a gap for the consumers that are being declared again.
+func IsRedeclaring(info *jetstream.StreamInfo) bool {
+	return info.Config.Metadata[metadataRedeclaring] != ""
+}
+
 // redeclare creates the saved consumers that the stream lacks, and then asks for a gap and a snapshot. Those follow the
 // start of a consumer under every deliver policy, so its settings need no change.
 func (r *recorder) redeclare(ctx context.Context, now inventory) error {
 	missing := maps.Clone(r.saved.Consumers)
 	maps.DeleteFunc(missing, func(name string, _ savedConsumer) bool { return now.names[name] })
-	if len(missing) == 0 && now.info.Config.Metadata[metadataRedeclaring] == "" {
+	if len(missing) == 0 && !IsRedeclaring(now.info) {
 		return nil
 	}
 	if r.Debts != nil {

@@ -9,7 +9,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
+	"github.com/grove-coordination/grove/adapters/nats/internal/takeover"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -112,6 +114,10 @@ func (c *Config) pageOf(from *sdk.SubscriptionPage, maxPayload int) (p page, byt
 	p = page{Ack: from.Ack, WaitMS: c.Wait.Milliseconds(), Outdated: from.Outdated, Changes: make([]change, 0, len(from.Changes))}
 	if from.Gap {
 		p.Changes = append(p.Changes, change{Kind: gapKind, ID: gapKind})
+	}
+	if takeover.IsReceipt(from.Ack) && c.Visibility == message.ShowAll { // the stream lacks the data of a private change
+		c = new(*c)
+		c.Visibility = message.ShowPublic
 	}
 	bytes = pageReserve
 	for i := range from.Changes {

@@ -54,6 +54,7 @@ func (w *view) takeAccountForStream(server *embedded.Server, stream sdk.LoginStr
 			bucket, kept = "", embedded.Kept{}
 		}
 	}
+	w.kept = kept.Names
 	w.loginAccount, err = server.TakeWithBucket(stream.ID, bucket, kept)
 	return err
 }

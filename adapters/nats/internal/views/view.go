@@ -46,6 +46,7 @@ type view struct {
 	ready        chan struct{}          // is closed when the relay follows the change log and requests are answered
 	loginAccount *embedded.LoginAccount // is set before that
 	shared       bool                   // is set before that too: the login account reaches the shared stream
+	kept         []string               // likewise: the consumers that it keeps there beside its own stream
 	stops        []func()               // end what start has begun, the last one first
 }
 
@@ -242,5 +243,6 @@ func (w *view) startSubscriptions(conn *nats.Conn) (stop func(), err error) {
 	c.Next = func(ctx context.Context, request sdk.SubscriptionRequest) (sdk.SubscriptionPage, error) {
 		return w.Config.Host.NextChanges(ctx, sdk.Subscriber{Who: w.host.who}, request)
 	}
+	c.Next = w.withTakeover(c.Next)
 	return subscriptions.Start(w.life, conn, c)
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/replies"
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
 	"github.com/grove-coordination/grove/adapters/nats/internal/subscriptions"
+	"github.com/grove-coordination/grove/adapters/nats/internal/takeover"
 	"github.com/grove-coordination/grove/adapters/nats/internal/testhook"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -57,6 +58,9 @@ type Config struct {
 	Durables     *consumers.Durables       // likewise
 	UseJetStream func()                    // likewise; is called for each request that waits for the stream of an account
 	SharedStream func() []consumers.Stream // returns none until the clients reach it
+
+	Takeover takeover.Config                                             // a view adds the fields of its login
+	Source   func(stream int64, account string) (takeover.Source, error) // 0 is the shared stream
 
 	Fence       *fence.Fence
 	Hub         *fanout.Hub
