@@ -260,52 +260,56 @@ func TestConsumersAndRulesOfEachAccount(t *testing.T) {
 
 // A change keeps failing. Its team finds it in the list and in the HTTP API, skips it, and moves the offset back.
 func TestOwnerMovesAndRemovesASubscription(t *testing.T) {
-	for _, settings := range []string{"", "nats.jetstream: false\n"} {
-		s := newReloadable(t)
-		s.write("koanf.yaml", "sasl.users: super:secret\n"+settings)
-		s.start()
-		grove := func(line string) string { return s.grove(strings.Fields(line)...) }
-		for _, line := range []string{
-			"user add ann --password secret", "user add bob --password secret", "space add shop /shop --owner ann", "create /shop/bad",
-		} {
-			grove(line + " --sasl=super:secret")
+	for _, on := range []string{"true", "false"} {
+		t.Run("jetstream "+on, func(t *testing.T) { moveAndRemoveSubscription(t, "nats.jetstream: "+on+"\n") })
+	}
+}
+
+func moveAndRemoveSubscription(t *testing.T, settings string) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", "sasl.users: super:secret\n"+settings)
+	s.start()
+	grove := func(line string) string { return s.grove(strings.Fields(line)...) }
+	for _, line := range []string{
+		"user add ann --password secret", "user add bob --password secret", "space add shop /shop --owner ann", "create /shop/bad",
+	} {
+		grove(line + " --sasl=super:secret")
+	}
+	conn, err := nats.Connect(s.await(0, natsStarted), nats.UserInfo("ann", "secret"), nats.Timeout(hangLimit))
+	s.must(err)
+	t.Cleanup(conn.Close)
+	var page struct {
+		Ack     string
+		Changes []struct{ Path, Zxid string }
+	}
+	s.until("the worker holds the change", func() bool {
+		reply, err := conn.Request("grove-service.next", fmt.Appendf(nil, `{"name":"worker","paths":["/shop/bad"],"ack":%q}`, page.Ack), hangLimit)
+		return err == nil && json.Unmarshal(reply.Data, &page) == nil && len(page.Changes) > 0 && page.Changes[0].Path != ""
+	})
+	for user, sees := range map[string]bool{"ann": true, "super": true, "bob": false} {
+		_, text := s.get(s.await(0, `(http://\S+)\s+/v1`)+"/v1/consumers", user+":secret")
+		if !strings.Contains(text, `"consumers"`) || strings.Contains(text, `"oldest_path":"/shop/bad"`) != sees {
+			t.Errorf("%s gets %s", user, text)
 		}
-		conn, err := nats.Connect(s.await(0, natsStarted), nats.UserInfo("ann", "secret"), nats.Timeout(hangLimit))
-		s.must(err)
-		t.Cleanup(conn.Close)
-		var page struct {
-			Ack     string
-			Changes []struct{ Path, Zxid string }
-		}
-		s.until("the worker holds the change", func() bool {
-			reply, err := conn.Request("grove-service.next", fmt.Appendf(nil, `{"name":"worker","paths":["/shop/bad"],"ack":%q}`, page.Ack), hangLimit)
-			return err == nil && json.Unmarshal(reply.Data, &page) == nil && len(page.Changes) > 0 && page.Changes[0].Path != ""
-		})
-		for user, sees := range map[string]bool{"ann": true, "super": true, "bob": false} {
-			_, text := s.get(s.await(0, `(http://\S+)\s+/v1`)+"/v1/consumers", user+":secret")
-			if !strings.Contains(text, `"consumers"`) || strings.Contains(text, `"oldest_path":"/shop/bad"`) != sees {
-				t.Errorf("%s gets %s", user, text)
-			}
-		}
-		s.expect(grove("nats consumer seek worker --skip --user=bob:secret"), `you have no subscription "worker"`)
-		for _, step := range [][2]string{
-			{"list", `DELIVERIES +ID\n- +ann +worker +\d +\d +ok +\S+ +1 +\d+\n\z`},
-			{"seek worker", `give one of --skip, --zxid and --time`},
-			{"seek worker --skip --zxid 1", `give one of`},
-			{"seek worker --zxid 0", `--zxid: "0" is no zxid`},
-			{"seek worker --time yesterday", `--time: "yesterday" is no time`},
-			{"seek worker --skip --id 1", `you have no subscription`},
-			{"seek worker --skip", `\Askipped a change of /shop/bad\n\z`},
-			{"seek worker --skip", `has no change to skip`},
-			{"seek worker --zxid " + page.Changes[0].Zxid, `\Aworker continues with zxid 0x`},
-			{"list --json", `"oldest_path": ?"/shop/bad"`},
-			{"seek worker --time 2999-01-31T12:00:00.000Z", `\Aworker continues with zxid 0x`},
-			{"list", `worker +0 +0 `},
-			{"remove worker --stream shared", `you have no consumer`},
-			{"remove worker", `\A\z`},
-			{"list --json", `\A\[\]\n\z`},
-		} {
-			s.expect(grove("nats consumer "+step[0]+" --user=ann:secret"), step[1])
-		}
+	}
+	s.expect(grove("nats consumer seek worker --skip --user=bob:secret"), `you have no subscription "worker"`)
+	for _, step := range [][2]string{
+		{"list", `DELIVERIES +ID\n- +ann +worker +\d +\d +ok +\S+ +1 +\d+\n\z`},
+		{"seek worker", `give one of --skip, --zxid and --time`},
+		{"seek worker --skip --zxid 1", `give one of`},
+		{"seek worker --zxid 0", `--zxid: "0" is no zxid`},
+		{"seek worker --time yesterday", `--time: "yesterday" is no time`},
+		{"seek worker --skip --id 1", `you have no subscription`},
+		{"seek worker --skip", `\Askipped a change of /shop/bad\n\z`},
+		{"seek worker --skip", `has no change to skip`},
+		{"seek worker --zxid " + page.Changes[0].Zxid, `\Aworker continues with zxid 0x`},
+		{"list --json", `"oldest_path": ?"/shop/bad"`},
+		{"seek worker --time 2999-01-31T12:00:00.000Z", `\Aworker continues with zxid 0x`},
+		{"list", `worker +0 +0 `},
+		{"remove worker --stream shared", `you have no consumer`},
+		{"remove worker", `\A\z`},
+		{"list --json", `\A\[\]\n\z`},
+	} {
+		s.expect(grove("nats consumer "+step[0]+" --user=ann:secret"), step[1])
 	}
 }

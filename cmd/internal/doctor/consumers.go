@@ -126,8 +126,8 @@ func checkConsumers(found *Findings, probes []Probe) {
 	}
 }
 
-// checkJetStream reports the consumers that do not answer, and the servers that lack replicas. No team causes these faults, so
-// every caller gets a warning.
+// checkJetStream reports the consumers that do not answer, and the servers that lack replicas. No team causes these faults,
+// so every caller gets a warning.
 func checkJetStream(found *Findings, probes []Probe) {
 	for frontend, f := range distinctFaults(probes) {
 		check, owner, where := "nats", f.owner(), ""

@@ -26,8 +26,8 @@ const (
 	parallelChecks  = 4
 )
 
-// Monitor checks all subscriptions and consumers at intervals, so that reading the metrics costs nothing. Many goroutines may
-// use it.
+// Monitor checks all subscriptions and consumers at intervals, so that reading the metrics costs nothing. Many goroutines
+// may use it.
 type Monitor struct {
 	owners owners
 

@@ -31,8 +31,8 @@ const (
 	maxGaps    = 16 // for other consumers; beyond that, the subscriber gets a gap too
 )
 
-// isMoveDue reports whether it is time for another attempt to move. Outside a pool, deliver makes the attempt while a message
-// is pending.
+// isMoveDue reports whether it is time for another attempt to move. Outside a pool, deliver makes the attempt while a
+// message is pending.
 func (c *call) isMoveDue() bool {
 	tried := time.UnixMilli(c.last.Tried)
 	idle := c.info.NumPending == 0 && c.info.NumAckPending == 0 && c.info.NumWaiting == 0

@@ -35,8 +35,8 @@ func (r receipt) String() string {
 	return receiptPrefix + base64.RawURLEncoding.EncodeToString(text)
 }
 
-// IsReceipt reports whether the page with an acknowledgement comes from a consumer. Private then marks a change whose data the
-// stream has withheld.
+// IsReceipt reports whether the page with an acknowledgement comes from a consumer. Private then marks a change whose data
+// the stream has withheld.
 func IsReceipt(ack string) bool { return strings.HasPrefix(ack, receiptPrefix) }
 
 // parseReceipt decodes an acknowledgement, and reports whether it is a receipt.

@@ -87,7 +87,7 @@ func (c consumerClient) list(ctx context.Context, which consumerSelection) (list
 	return list, err
 }
 
-// remove deletes a subscription or a consumer. With the name of a stream it asks JetStream for a consumer, and otherwise Grove.
+// remove deletes a subscription or a consumer. It asks Grove, or JetStream if it gets the name of a consumer's stream.
 func (c consumerClient) remove(ctx context.Context, consumer listedConsumer, stream string) (err error) {
 	if ctx.Err() != nil {
 		return ctx.Err()
