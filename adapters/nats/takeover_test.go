@@ -191,6 +191,35 @@ func TestSubscriptionWaitsForASavedConsumer(t *testing.T) {
 	})
 }
 
+func TestJetStreamStopsAfterTheLastTakeoverAndNoSubscriptionStartsIt(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		store := t.TempDir()
+		o := openSaving(t, map[string]any{"store_dir": store})
+		hasStreams := func() bool {
+			found, _ := filepath.Glob(store + "/jetstream/*/streams/GROVE")
+			return len(found) > 0
+		}
+		conn := o.connect("ann")
+		catchUpAsLibrary(t, declareAsLibrary(t, conn, "red", 1, ""))
+		o.writeAll("/red", "1")
+		callerOf(t, conn, "worker", "/red").gets("1")
+		if !hasStreams() {
+			t.Fatal("the test does not find the stream")
+		}
+		time.Sleep(10 * time.Minute)
+		o.writeAll("/red", "2")
+		callerOf(t, o.connect("ann"), "worker", "/red").gets("2")
+		for _, login := range []string{"ann", "ben", ""} {
+			conn := o.connect(login)
+			callerOf(t, conn, "new", "/open").gets("gap")
+			listedConsumers(t, conn)
+			if hasStreams() {
+				t.Fatalf("JetStream runs after a subscription of %q", login)
+			}
+		}
+	})
+}
+
 func TestKeptConsumerIsTakenOverOnlyByItsAccount(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		o := leaveSharedStream(t, map[string]any{}, func(o *teams) {
@@ -327,7 +356,7 @@ func TestBacklogInTheStreamSurvivesRepeatsFailuresAndAStall(t *testing.T) {
 
 func TestOldAndNewWorkersShareAPool(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
-		o := openSaving(t, nil)
+		o := openSaving(t, map[string]any{"rest": false}) // otherwise the end of JetStream disconnects the workers
 		conn := o.connect("ann")
 		old := declareAsLibrary(t, conn, "red", 10000, "")
 		catchUpAsLibrary(t, old)

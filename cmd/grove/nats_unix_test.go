@@ -282,10 +282,13 @@ func moveAndRemoveSubscription(t *testing.T, settings string) {
 		Ack     string
 		Changes []struct{ Path, Zxid string }
 	}
-	s.until("the worker holds the change", func() bool {
+	holds := func() bool {
 		reply, err := conn.Request("grove-service.next", fmt.Appendf(nil, `{"name":"worker","paths":["/shop/bad"],"ack":%q}`, page.Ack), hangLimit)
 		return err == nil && json.Unmarshal(reply.Data, &page) == nil && len(page.Changes) > 0 && page.Changes[0].Path != ""
-	})
+	}
+	s.until("the worker holds the change", holds)
+	page.Ack = ""
+	s.until("its successor gets the change", holds)
 	for user, sees := range map[string]bool{"ann": true, "super": true, "bob": false} {
 		_, text := s.get(s.await(0, `(http://\S+)\s+/v1`)+"/v1/consumers", user+":secret")
 		if !strings.Contains(text, `"consumers"`) || strings.Contains(text, `"oldest_path":"/shop/bad"`) != sees {
@@ -294,12 +297,12 @@ func moveAndRemoveSubscription(t *testing.T, settings string) {
 	}
 	s.expect(grove("nats consumer seek worker --skip --user=bob:secret"), `you have no subscription "worker"`)
 	for _, step := range [][2]string{
-		{"list", `DELIVERIES +ID\n- +ann +worker +\d +\d +ok +\S+ +1 +\d+\n\z`},
+		{"list", `LAST DELIVERY\nid:\d+ +ann +worker +\d +\d +ok +\S+\nworker \(id:\d+\) has got a change of /shop/bad 2 times`},
 		{"seek worker", `give one of --skip, --zxid and --time`},
 		{"seek worker --skip --zxid 1", `give one of`},
 		{"seek worker --zxid 0", `--zxid: "0" is no zxid`},
 		{"seek worker --time yesterday", `--time: "yesterday" is no time`},
-		{"seek worker --skip --id 1", `you have no subscription`},
+		{"seek worker --skip --id id:1", `you have no subscription`},
 		{"seek worker --skip", `\Askipped a change of /shop/bad\n\z`},
 		{"seek worker --skip", `has no change to skip`},
 		{"seek worker --zxid " + page.Changes[0].Zxid, `\Aworker continues with zxid 0x`},

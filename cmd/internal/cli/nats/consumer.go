@@ -19,6 +19,9 @@ import (
 // sharedStream is the value of --stream for the stream that belongs to no account.
 const sharedStream = "shared"
 
+// idPrefix precedes the ID of a subscription in the column STREAM.
+const idPrefix = "id:"
+
 func consumerCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use: "consumer", Short: "List, remove and move your subscriptions and JetStream consumers",
@@ -29,11 +32,11 @@ func consumerCommand(env *cli.Env) *cobra.Command {
 	},
 		withConsumers(env, listConsumers, withStream(&cobra.Command{
 			Use: "list", Short: "Print your subscriptions and consumers, sorted by lag", Args: cli.RangeArgs(0, 0),
-			Long: "Print your subscriptions and JetStream consumers, those that are furthest behind first. A subscription has an ID,\n" +
-				"and a consumer a STREAM. PENDING counts the changes that it has not got, and UNACKED those that it has not\n" +
-				"acknowledged. DELIVERIES says how often a subscription has got the oldest of those. STATE is ok, lagging,\n" +
-				"near_limit, missed_changes, abandoned or no_answer; see 'grove manual nats-operations'. The command fails if a\n" +
-				"consumer does not answer, and names the members that lack replicas. It does not start JetStream.",
+			Long: "Print your subscriptions and JetStream consumers, those that are furthest behind first. STREAM has the stream of a\n" +
+				"consumer, or id: and the ID of a subscription. PENDING counts the changes that it has not got, and UNACKED those\n" +
+				"that it has not acknowledged. STATE is ok, lagging, near_limit, missed_changes, abandoned or no_answer; see\n" +
+				"'grove manual nats-operations'. Further lines name a change that a subscription has got more than once, and the\n" +
+				"members that lack replicas. The command fails if a consumer does not answer. It does not start JetStream.",
 		})),
 		withConsumers(env, removeConsumer, withStream(&cobra.Command{
 			Use: "remove NAME", Short: "Delete a subscription or a consumer, and its offset", Args: cli.RangeArgs(1, 1),
@@ -95,7 +98,7 @@ func selectConsumers(stream, id string, names []string) (which consumerSelection
 		}
 	}
 	if id != "" {
-		which.ID, err = strconv.ParseInt(id, 10, 64)
+		which.ID, err = strconv.ParseInt(strings.TrimPrefix(id, idPrefix), 10, 64)
 		if err != nil || which.ID <= 0 {
 			return which, fmt.Errorf("--id: %q is no ID from 'grove nats consumer list'", id)
 		}
@@ -129,7 +132,7 @@ func listConsumers(ctx context.Context, out *cli.Output, client consumerClient, 
 	if out.JSON {
 		return cmp.Or(out.PrintJSON(list.Consumers), list.incomplete())
 	}
-	err = out.PrintTable("STREAM\tOWNER\tCONSUMER\tPENDING\tUNACKED\tSTATE\tLAST DELIVERY\tDELIVERIES\tID", func(row func(...any)) {
+	err = out.PrintTable("STREAM\tOWNER\tCONSUMER\tPENDING\tUNACKED\tSTATE\tLAST DELIVERY", func(row func(...any)) {
 		for _, c := range list.Consumers {
 			last := "-"
 			if c.LastDelivery != 0 {
@@ -137,10 +140,14 @@ func listConsumers(ctx context.Context, out *cli.Output, client consumerClient, 
 			}
 			answers := c.State != "no_answer"
 			row(c.streamID(), cmp.Or(c.Owner, "-"), printable(c.Name), cell(c.Pending, answers), cell(c.AckPending, answers),
-				cmp.Or(c.State, "ok"), last, cell(c.Deliveries, c.ID != 0), cell(c.ID, c.ID != 0))
+				cmp.Or(c.State, "ok"), last)
 		}
 	})
 	for _, c := range list.Consumers {
+		if c.Deliveries > 1 {
+			fmt.Fprintf(out.Stderr, "%s (%s) has got a change of %s %d times: see 'grove nats consumer seek --help'\n",
+				printable(c.Name), c.streamID(), nodeName(c.OldestPath), c.Deliveries)
+		}
 		if c.MissedAt != 0 {
 			fmt.Fprintf(out.Stderr, "%s in stream %s may have missed changes at %s: read its nodes again; see 'grove nats status'\n",
 				printable(c.Name), c.streamID(), cli.FormatTime(c.MissedAt))
@@ -148,6 +155,9 @@ func listConsumers(ctx context.Context, out *cli.Output, client consumerClient, 
 	}
 	return cmp.Or(err, list.incomplete())
 }
+
+// nodeName returns the path of a change, which the server omits if the user may not read it.
+func nodeName(path string) string { return cmp.Or(printable(path), "a node that you may not read") }
 
 // cell returns a value for a table, or a dash if it is not known.
 func cell(value any, known bool) any {

@@ -70,10 +70,10 @@ type listedConsumer struct {
 	OldestPath string   `json:"oldest_path,omitempty"`
 }
 
-// streamID returns the value of --stream that selects the consumer's stream, or a dash for a subscription.
+// streamID returns the value of --stream that selects the consumer's stream, or that of --id for a subscription.
 func (c listedConsumer) streamID() string {
 	if c.ID != 0 {
-		return "-"
+		return idPrefix + strconv.FormatInt(c.ID, 10)
 	}
 	if c.Stream == 0 {
 		return sharedStream

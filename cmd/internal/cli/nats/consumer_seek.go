@@ -1,7 +1,6 @@
 package nats
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,7 +99,7 @@ func seekSubscription(ctx context.Context, out *cli.Output, client consumerClien
 	case out.JSON:
 		return out.PrintJSON(reply)
 	case to.Skip:
-		_, err = fmt.Fprintln(out.Stdout, "skipped a change of", cmp.Or(printable(reply.Skipped), "a node that you may not read"))
+		_, err = fmt.Fprintln(out.Stdout, "skipped a change of", nodeName(reply.Skipped))
 	default:
 		_, err = fmt.Fprintf(out.Stdout, "%s continues with zxid %#x\n", printable(which.Name), reply.Zxid)
 	}
