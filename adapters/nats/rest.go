@@ -18,7 +18,7 @@ import (
 )
 
 // With Settings.Rest, JetStream is off until a client sends it a request, or the tree has saved consumers. The shared stream
-// rests on until a client asks for that stream. The change log keeps the changes meanwhile, and the stream is filled from it.
+// rests on until a client asks for that stream. The change log keeps the changes meanwhile, and later fills the stream.
 
 // maxFailedFills is how many fills a short change log may overtake, before the stream begins with only a gap and a snapshot.
 const maxFailedFills = 2

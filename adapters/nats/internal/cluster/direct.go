@@ -21,7 +21,7 @@ import (
 
 // While the shared stream rests, one member publishes directly to the plain subscribers without an account, because their
 // subscriptions and queue groups span the members. That is Grove's leader, or another member if the leader cannot. A roll
-// call confirms that no other member publishes. While nobody subscribes, the members call the roll only when a route changes.
+// call confirms that no other member publishes. While nobody subscribes, only a change of the routes causes a call.
 //
 // The publisher sends the position of each batch ahead of it, on the same routes. So a member whose subscribers have heard a
 // change knows that, and says so in each roll call. The next publisher continues there, with or without the stream.
@@ -159,7 +159,8 @@ func (c *Cluster) AwaitTurn(ctx context.Context, standBy func(publisher string))
 			}
 		}
 		delay := sleep.ToNext(checkInterval)
-		if due = !unsettled.since.IsZero(); due {
+		due = !unsettled.since.IsZero()
+		if due {
 			delay = min(turnInterval+time.Since(unsettled.since)/10, checkInterval)
 		}
 		select {
@@ -229,7 +230,8 @@ func (l *Lease) keep(ctx context.Context) error {
 		}
 		sent := e.all[0].Sent
 		stalled.note(sent != before || sent.Zxid >= e.status.Last || sent.InSnapshot, time.Now())
-		if before = sent; !stalled.since.IsZero() && time.Since(stalled.since) >= stallTimeout {
+		before = sent
+		if !stalled.since.IsZero() && time.Since(stalled.since) >= stallTimeout {
 			return errStalled
 		}
 	}

@@ -114,8 +114,9 @@ func (m *Member) proposeStop(ctx context.Context, c *Cluster, usage Usage) int64
 	return generation
 }
 
-// FinishStop does nothing unless this member takes part in a vote on the stop of JetStream, also from before a crash. It then
-// votes, waits for the decision, and deletes the data of the NATS cluster if all have agreed. The server must not be running.
+// FinishStop does nothing unless this member takes part in a vote on the stop of JetStream, also from before a crash. It
+// then votes, waits for the decision, and deletes the data of the NATS cluster if all have agreed. The server must not be
+// running.
 func (m *Member) FinishStop(ctx context.Context) error {
 	generation, err := m.dirs.stopping()
 	if errors.Is(err, os.ErrNotExist) {

@@ -69,8 +69,8 @@ func TestRestingServerWakesUnderItsClient(t *testing.T) {
 	})
 }
 
-// Logins get their accounts and their streams while JetStream starts. Nats-server then gives an account the same import in two
-// goroutines, unless Wake keeps them apart, and the second one fails with "duplicate service import".
+// Logins get their accounts and their streams while JetStream starts. Nats-server then gives an account the same import in
+// two goroutines, unless Wake keeps them apart, and the second one fails with "duplicate service import".
 func TestServerWakesAmidLogins(t *testing.T) {
 	for range 10 {
 		natstest.Run(t, func(t *testing.T) {
