@@ -180,9 +180,13 @@ class Story:
         slow = await self.create("/shop/a/slow", "slow")
         after = await self.create("/shop/a/after", "")
         self.start()
-        for program in self.programs:
-            await self.expect(f"{program.name} works", lambda p: slow in p.changes(), [program])
-            program.process.send_signal(signal.SIGSTOP)
+
+        def freeze(program: Program) -> bool:
+            if works := slow in program.changes():
+                program.process.send_signal(signal.SIGSTOP)
+            return works
+
+        await self.expect("they stop inside their handlers", freeze)
         others = [self.copy(program, program.name, "other") for program in self.programs]
         for program in others:
             program.start()

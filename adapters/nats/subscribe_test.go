@@ -14,6 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/adapters/nats/internal/testhook"
+	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
 )
@@ -309,5 +310,18 @@ func TestSubscriberGivesWayToOtherPaths(t *testing.T) {
 		if err := context.Cause(old.ended); !errors.Is(err, sdk.CodeBadArguments) || path != "/red/1 + 1" {
 			t.Errorf("the earlier process has the error %v, and the later one the path %q", err, path)
 		}
+	})
+}
+
+func TestSubscriberOfAnExternalServerNamesItsService(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		node := openNode(t, feed.Limits{})
+		w := openWriter(t, node)
+		w.create("/app", "1")
+		conn := serving(t, node, startServer(t, nil), map[string]any{"service": "events"})
+		p := startSubscriber(t, conn, "/app", natsmirror.Options{Service: "events", Stream: "OTHER", Subject: "other"}, nil)
+		p.gets(time.Minute, "gap 1")
+		w.create("/app/a", "2")
+		p.gets(time.Second, "2")
 	})
 }
