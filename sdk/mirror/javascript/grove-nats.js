@@ -246,7 +246,7 @@ class Link {
     signal?.throwIfAborted();
     if (error instanceof Refused || error instanceof TypeError || error instanceof SyntaxError) throw error;
     if (!this.connection.isClosed()) return;
-    const cause = (await this.connection.closed()) ?? error;
+    const cause = (await this.connection.closed()) ?? new Error("the connection to NATS is closed", { cause: error });
     if (cause instanceof Error && cause.name === "AuthorizationError") {
       throw new Refused(`the login is wrong or revoked: ${cause.message}`, { cause });
     }
