@@ -31,8 +31,8 @@ func callerOf(t *testing.T, conn *client.Conn, name string, paths ...string) *ne
 	return &nextCaller{t: t, conn: conn, name: name, paths: paths, max: 1}
 }
 
-// nextReply is the reply to a request for the next changes.
-type nextReply struct {
+// callerReply is the reply to a request for the next changes.
+type callerReply struct {
 	Ack      string
 	Outdated bool
 	Changes  []struct {
@@ -47,7 +47,7 @@ type nextReply struct {
 }
 
 // words returns "gap" or the data for each change.
-func (r nextReply) words() (words []string) {
+func (r callerReply) words() (words []string) {
 	for _, c := range r.Changes {
 		switch {
 		case c.Kind == "gap":
@@ -62,7 +62,7 @@ func (r nextReply) words() (words []string) {
 }
 
 // send sends one request with some further fields, and keeps the acknowledgement that it had.
-func (c *nextCaller) send(more ...any) (reply nextReply) {
+func (c *nextCaller) send(more ...any) (reply callerReply) {
 	c.t.Helper()
 	request := map[string]any{"name": c.name, "paths": c.paths, "pool": c.pool, "max": c.max, "ack": c.ack}
 	for pair := range slices.Chunk(more, 2) {
@@ -77,7 +77,7 @@ func (c *nextCaller) send(more ...any) (reply nextReply) {
 }
 
 // next acknowledges the last page, and returns the next.
-func (c *nextCaller) next() nextReply {
+func (c *nextCaller) next() callerReply {
 	c.t.Helper()
 	reply := c.send()
 	if reply.Error == nil {
@@ -91,7 +91,7 @@ func (c *nextCaller) next() nextReply {
 }
 
 // holds returns the next page that is not empty, and does not acknowledge it.
-func (c *nextCaller) holds(want string) nextReply {
+func (c *nextCaller) holds(want string) callerReply {
 	c.t.Helper()
 	reply := c.next()
 	for end := time.Now().Add(patience); len(reply.Changes) == 0 && time.Now().Before(end); {
