@@ -37,10 +37,9 @@ var parts = []struct {
 	}},
 	{"Reference", []string{
 		"commands", "cli", "files-reference", "settings", "metrics", "limits", "known-limitations", "access", "logs",
-		"zookeeper", "etcd-reference", "http", "nats-reference", "nats-jetstream", "validator-reference", "frontend-reference",
-		"recipes",
-		"history-reference", "cluster-reference", "backup-reference", "migration-reference", "integrity", "applications",
-		"upgrade-notes", "benchmarks", "design", "contributing",
+		"zookeeper", "etcd-reference", "http", "nats-reference", "nats-jetstream", "validator-reference",
+		"frontend-reference", "recipes", "history-reference", "cluster-reference", "backup-reference", "migration-reference",
+		"integrity", "applications", "upgrade-notes", "benchmarks", "design", "contributing",
 	}},
 }
 

@@ -2,78 +2,91 @@ package main
 
 import (
 	"context"
-	"time"
+	"errors"
+	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
 )
 
-// withConsumer is the extra kind whose shared stream is awake.
+// withConsumer is the extra kind that has a durable subscription.
 const withConsumer = "grove-consumer"
 
-// withBulkConsumer is the extra kind whose consumer has the policy AckAll.
-const withBulkConsumer = "grove-ack-all"
-
-// ackEvery is the number of messages that the consumer with AckAll acknowledges together, unless it has caught up.
-const ackEvery = 100
-
-// The stream and the durable consumer of these kinds.
-const streamName, consumerName = "GROVE", "benchmark"
-
-// grovesWithConsumer returns Grove with a durable consumer of all changes at its first server, which acknowledges each.
+// grovesWithConsumer returns Grove with a durable subscriber of all changes at its first server.
 func grovesWithConsumer(program string) kind {
-	return grovesWithPolicy(program, withConsumer, jetstream.AckExplicitPolicy)
-}
-
-// grovesWithBulkConsumer returns Grove with a consumer that acknowledges many changes together.
-func grovesWithBulkConsumer(program string) kind {
-	return grovesWithPolicy(program, withBulkConsumer, jetstream.AckAllPolicy)
-}
-
-func grovesWithPolicy(program, name string, policy jetstream.AckPolicy) kind {
 	k := groves(program)
-	k.name, k.extra = name, true
-	k.attach = func(ctx context.Context, c *cluster) (stop func(), err error) { return consume(ctx, c, policy) }
+	k.name = withConsumer
+	k.extra = true
+	k.attach = consume
 	return k
 }
 
-// acknowledge leaves out the messages that a later ack covers.
-func acknowledge(msg jetstream.Msg, policy jetstream.AckPolicy) {
-	if policy == jetstream.AckAllPolicy {
-		if m, err := msg.Metadata(); err == nil && m.NumPending > 0 && m.Sequence.Consumer%ackEvery != 0 {
-			return
-		}
-	}
-	_ = msg.Ack() // the message comes again after a failure
+// consumer is a durable subscriber with the default options of the library.
+type consumer struct {
+	gaps       atomic.Int64
+	rootWrites chan struct{} // has a value after a change of the root, which no load writes
 }
 
 // consume starts the consumer, and makes the cluster wait for it after each load.
-func consume(ctx context.Context, c *cluster, policy jetstream.AckPolicy) (stop func(), err error) {
+func consume(ctx context.Context, c *cluster) (stop func(), err error) {
 	conn, err := nats.Connect("nats://"+c.servers[0].nats, nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1))
 	if err != nil {
 		return nil, err
 	}
-	js, err := jetstream.New(conn)
-	if err != nil {
-		return conn.Close, err
-	}
-	err = until(ctx, "the consumer runs", func(ctx context.Context) bool {
-		config := jetstream.ConsumerConfig{Durable: consumerName, AckWait: 5 * time.Second, AckPolicy: policy}
-		consumer, err := js.CreateOrUpdateConsumer(ctx, streamName, config)
-		if err == nil {
-			_, err = consumer.Consume(func(msg jetstream.Msg) { acknowledge(msg, policy) })
-		}
-		return err == nil
-	})
+	s := &consumer{rootWrites: make(chan struct{}, 1)}
+	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	ended := make(chan error, 1)
+	go func() { // stop waits for it
+		ended <- natsmirror.Subscribe(running, conn, "benchmark", []string{"/"}, natsmirror.Options{OnGap: s.countGap}, s.handle)
+	}()
 	published := c.settle
 	c.settle = func(ctx context.Context, servers []*server) error {
-		if err := published(ctx, servers); err != nil {
+		if err := s.catchUp(ctx, c); err != nil {
 			return err
 		}
-		return until(ctx, "the consumer has all changes", func(ctx context.Context) bool {
-			consumer, err := js.Consumer(ctx, streamName, consumerName)
-			return err == nil && consumer.CachedInfo().NumPending == 0 && consumer.CachedInfo().NumAckPending == 0
-		})
+		return published(ctx, servers)
 	}
-	return conn.Close, err
+	return func() {
+		cancel()
+		<-ended
+		conn.Close()
+	}, nil
+}
+
+func (s *consumer) countGap() error {
+	s.gaps.Add(1)
+	return nil
+}
+
+func (s *consumer) handle(change natsmirror.StreamChange) error {
+	if change.Path == "/" {
+		select {
+		case s.rootWrites <- struct{}{}:
+		default:
+		}
+	}
+	return nil
+}
+
+// catchUp writes the root, and waits until the consumer has that change. It fails if the consumer has missed changes,
+// because the load was then cheaper than it should be.
+func (s *consumer) catchUp(ctx context.Context, c *cluster) error {
+	select {
+	case <-s.rootWrites: // from a repeated attempt of the last call
+	default:
+	}
+	err := until(ctx, "the consumer has all changes", func(ctx context.Context) bool {
+		_ = c.speaks.write(ctx, c.servers[0].client) // the next attempt writes again
+		select {
+		case <-s.rootWrites:
+			return true
+		case <-ctx.Done():
+			return false
+		}
+	})
+	if err == nil && s.gaps.Load() > 1 { // a new subscription begins with a gap
+		return errors.New("the consumer has missed changes")
+	}
+	return err
 }

@@ -55,7 +55,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	etcd := flags.String("etcd", "etcd", "the program")
 	zookeeper := flags.String("zookeeper", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar", "the class path of the server")
 	systems := flags.String("systems",
-		strings.Join([]string{"grove", withoutNATS, withSubscriber, withConsumer, withBulkConsumer, withValidator, withRedis, withEtcd,
+		strings.Join([]string{"grove", withoutNATS, withSubscriber, withConsumer, withValidator, withRedis, withEtcd,
 			"zookeeper", "etcd"}, ","),
 		"what to measure; floor is another one")
 	dir := flags.String("dir", "", "on the disk to be measured: the servers' data goes to a new folder there, removed at the end; default here")
@@ -106,7 +106,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 			"grove": groves(*grove), "zookeeper": zookeepers(*grove, *zookeeper, *curator), "etcd": etcds(*etcd),
 			withoutNATS: grovesWithoutNATS(*grove), withValidator: grovesWithValidator(*grove, *validator), floorName: floors(*grove),
 			withRedis: grovesWithRedis(*grove, *redis), withEtcd: grovesWithEtcd(*grove), withSubscriber: grovesWithSubscriber(*grove),
-			withConsumer: grovesWithConsumer(*grove), withBulkConsumer: grovesWithBulkConsumer(*grove),
+			withConsumer: grovesWithConsumer(*grove),
 		}
 		k, ok := all[name]
 		if !ok {

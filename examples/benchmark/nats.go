@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// withSubscriber is the extra kind that publishes without the stream. The kind "grove" never gets a NATS client.
+// withSubscriber is the extra kind that publishes its changes. The kind "grove" never gets a NATS client.
 const withSubscriber = "grove-subscriber"
 
 // grovesWithSubscriber returns Grove with a plain subscriber of all changes at its first server.
@@ -47,7 +47,7 @@ func grovesWithSubscriber(program string) kind {
 
 // inNATSTable returns the task as a row of the table "NATS", which the part "nats" selects.
 func (t task) inNATSTable(row string) task {
-	t.natsRow, t.extras = row, append(slices.Clip(t.extras), withoutNATS, withSubscriber, withConsumer, withBulkConsumer)
+	t.natsRow, t.extras = row, append(slices.Clip(t.extras), withoutNATS, withSubscriber, withConsumer)
 	return t
 }
 
@@ -69,8 +69,8 @@ func (s *server) diskUse() (megabytes float64, err error) {
 // natsTables returns the tables that compare Grove without NATS, without a NATS client, with a subscriber and with a
 // durable consumer. If ZooKeeper was not measured, the rates are relative to Grove without a NATS client.
 func natsTables(outcomes []*outcome) string {
-	kinds := []string{withoutNATS, "grove", withSubscriber, withConsumer, withBulkConsumer}
-	const columns = "NATS off | no NATS client | with a subscriber | with a durable consumer | with AckAll"
+	kinds := []string{withoutNATS, "grove", withSubscriber, withConsumer}
+	const columns = "NATS off | no NATS client | with a subscriber | with a durable consumer"
 	base, baseName := "grove", "no NATS client"
 	if slices.ContainsFunc(outcomes, func(o *outcome) bool { return len(o.numbers["zookeeper"]) > 0 }) {
 		base, baseName = "zookeeper", "ZooKeeper"
@@ -80,7 +80,7 @@ func natsTables(outcomes []*outcome) string {
 		switch {
 		case o.task.natsRow == "" || len(o.numbers[withSubscriber])+len(o.numbers[withConsumer]) == 0:
 		case o.task.table == memory:
-			fmt.Fprintf(&costs, "\n| %s | %s | ZooKeeper |\n|---|---|---|---|---|---|---|\n", o.task.natsRow, columns)
+			fmt.Fprintf(&costs, "\n| %s | %s | ZooKeeper |\n|---|---|---|---|---|---|\n", o.task.natsRow, columns)
 			for _, metric := range []string{perChange, bytes, diskBytes} {
 				fmt.Fprintf(&costs, "| %s |", metric)
 				for _, kind := range append(kinds, "zookeeper") {
@@ -98,7 +98,7 @@ func natsTables(outcomes []*outcome) string {
 	}
 	text := costs.String()
 	if rates.Len() > 0 {
-		text = fmt.Sprintf("\n| writes, Grove/%s | %s | %[1]s, per second |\n|---|---|---|---|---|---|---|\n", baseName, columns) + rates.String() + text
+		text = fmt.Sprintf("\n| writes, Grove/%s | %s | %[1]s, per second |\n|---|---|---|---|---|---|\n", baseName, columns) + rates.String() + text
 	}
 	if text == "" {
 		return ""

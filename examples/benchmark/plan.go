@@ -127,7 +127,7 @@ func steady(in table, name string, l load, where string) task {
 // warmUp returns a load that no table shows. ZooKeeper gets a longer one, or its first rounds would measure Java's compiler.
 func warmUp(s sizes) task {
 	t := task{table: table{heading: "Warm-up"}, name: "writes, 16 × 4", once: true}
-	t.extras = []string{withoutNATS, withSubscriber, withConsumer, withBulkConsumer, withValidator, withRedis, withEtcd}
+	t.extras = []string{withoutNATS, withSubscriber, withConsumer, withValidator, withRedis, withEtcd}
 	t.measure = func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		l := load{what: "set", sessions: 16, depth: 4, duration: s.duration}
 		if c.name == "zookeeper" {
