@@ -135,6 +135,25 @@ func TestOnlyAbandonedSubscriptionsWithoutUnreadChangesMakeRoom(t *testing.T) {
 	}
 }
 
+func TestUseFollowsThePathsOfSubscriptions(t *testing.T) {
+	m := newSubscribed(t)
+	uses := func(want int) {
+		t.Helper()
+		if byUser, all := m.Subscriptions.Uses(); byUser[""] != want || all != want {
+			t.Fatalf("the users have %v, and the cluster %d, want %d", byUser, all, want)
+		}
+	}
+	m.define(savedAt, "short", "/a")
+	grown := m.define(savedAt, "grown", "/a")
+	uses(2)
+	m.define(savedAt, "grown", fmt.Sprintf("/%03000d", 0))
+	uses(4)
+	m.restartSubscriptions()
+	uses(4)
+	m.do(savedAt, subscriptions.Command{ID: grown.ID, Remove: true})
+	uses(1)
+}
+
 func TestNextHorizonComesLongBeforeTheHorizon(t *testing.T) {
 	m := newSubscribed(t)
 	m.put("/a")

@@ -112,9 +112,11 @@ func (t *Table) define(d *Define, at Place) error {
 	if !moves && old.Reader.Equal(&d.Reader) {
 		return nil
 	}
-	if err := t.makeRoom(s.User, weight(d.Paths)-weight(old.Paths), s, at); err != nil {
+	growth := weight(d.Paths) - weight(old.Paths)
+	if err := t.makeRoom(s.User, growth, s, at); err != nil {
 		return err
 	}
+	t.count(s.User, growth)
 	t.edit(s, at, func() {
 		offset, unread := s.Unread()
 		s.setSelection(selection)

@@ -3,6 +3,8 @@ package subscriptions
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -33,42 +35,46 @@ func weight(paths []string) int {
 }
 
 // Uses returns how much the subscriptions of each user count against the limits, and their sum.
-func (t *Table) Uses() (byUser map[string]int, all int) {
-	byUser = map[string]int{}
-	for s := range t.All() {
-		w := weight(s.Selection.Paths)
-		byUser[s.User] += w
-		all += w
+func (t *Table) Uses() (byUser map[string]int, all int) { return maps.Clone(t.useOf), t.use }
+
+// count adds to the use of a user.
+func (t *Table) count(user string, growth int) {
+	t.use += growth
+	t.useOf[user] += growth
+	if t.useOf[user] == 0 {
+		delete(t.useOf, user)
 	}
-	return byUser, all
 }
 
-// makeRoom returns an error unless a user's subscriptions may grow. At a limit it first evicts subscriptions that are
-// abandoned and have nothing unread, except the one to keep.
+// abandoned returns the subscriptions that are abandoned and have nothing unread, by their IDs.
+func (t *Table) abandoned(at Place) (list []*Subscription) {
+	for s := range t.All() {
+		if _, unread := s.Unread(); !unread && at.Time-s.Used >= AbandonedAfter {
+			list = append(list, s)
+		}
+	}
+	slices.SortFunc(list, byID)
+	return list
+}
+
+// makeRoom returns an error unless a user's subscriptions may grow. At a limit it first evicts abandoned subscriptions,
+// except the one to keep.
 func (t *Table) makeRoom(user string, growth int, keep *Subscription, at Place) error {
-	byUser, all := t.Uses()
-	own := byUser[user]
-	fits := func() bool { return growth <= 0 || own+growth <= MaxOfUser && all+growth <= MaxOfCluster }
+	fitsUser := func() bool { return t.useOf[user]+growth <= MaxOfUser }
+	fits := func() bool { return growth <= 0 || fitsUser() && t.use+growth <= MaxOfCluster }
 	if fits() {
 		return nil
 	}
-	for _, s := range t.sorted() {
-		_, unread := s.Unread()
-		helps := s.User == user || own+growth <= MaxOfUser
-		if s == keep || unread || !helps || at.Time-s.Used < AbandonedAfter {
-			continue
-		}
-		t.remove(s)
-		all -= weight(s.Selection.Paths)
-		if s.User == user {
-			own -= weight(s.Selection.Paths)
+	for _, s := range t.abandoned(at) {
+		if s != keep && (s.User == user || fitsUser()) {
+			t.remove(s)
 		}
 		if fits() {
 			return nil
 		}
 	}
 	owner, limit := "the cluster", MaxOfCluster
-	if own+growth > MaxOfUser {
+	if !fitsUser() {
 		owner, limit = cmp.Or(user, "the anonymous user"), MaxOfUser
 	}
 	return fmt.Errorf("%w: %s has reached its limit of %d subscriptions: remove some with 'grove nats consumer remove'",

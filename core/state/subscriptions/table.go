@@ -21,6 +21,9 @@ type Table struct {
 	byID    map[int64]*Subscription
 	roots   rootIndex
 	claims  int // of all subscriptions
+
+	use   int            // how much all subscriptions count against the limits
+	useOf map[string]int // by user
 }
 
 // Place is where in the log the table changes.
@@ -33,7 +36,10 @@ type Place struct {
 
 // New returns the table of a new cluster.
 func New() *Table {
-	return &Table{Notify: func(int64) {}, byKey: map[Key]*Subscription{}, byID: map[int64]*Subscription{}, roots: newRootIndex()}
+	return &Table{
+		Notify: func(int64) {}, byKey: map[Key]*Subscription{}, byID: map[int64]*Subscription{}, roots: newRootIndex(),
+		useOf: map[string]int{},
+	}
 }
 
 // Len returns the number of subscriptions.
@@ -52,9 +58,9 @@ func (t *Table) All() iter.Seq[*Subscription] { return maps.Values(t.byID) }
 func (t *Table) History() int64 { return t.history }
 
 // sorted returns the subscriptions by their IDs.
-func (t *Table) sorted() []*Subscription {
-	return slices.SortedFunc(t.All(), func(a, b *Subscription) int { return cmp.Compare(a.ID, b.ID) })
-}
+func (t *Table) sorted() []*Subscription { return slices.SortedFunc(t.All(), byID) }
+
+func byID(a, b *Subscription) int { return cmp.Compare(a.ID, b.ID) }
 
 // newID returns a number for a subscription or a claim. It is at least the zxid, which no restore repeats.
 func (t *Table) newID(at Place) int64 {
@@ -65,12 +71,14 @@ func (t *Table) newID(at Place) int64 {
 func (t *Table) add(s *Subscription) {
 	t.byKey[s.Key] = s
 	t.byID[s.ID] = s
+	t.count(s.User, weight(s.Selection.Paths))
 	t.claims += len(s.Claims)
 }
 
 func (t *Table) remove(s *Subscription) {
 	delete(t.byKey, s.Key)
 	delete(t.byID, s.ID)
+	t.count(s.User, -weight(s.Selection.Paths))
 	t.roots.remove(s)
 	t.claims -= len(s.Claims)
 	t.Notify(s.ID)
