@@ -101,6 +101,9 @@ func (f *founding) run(ctx context.Context) error {
 	if err := f.cluster.routes.wakePaused(f.cluster.server.Wake); err != nil {
 		return err
 	}
+	if err := f.cluster.refreshStatistics(); err != nil {
+		f.config.Log.Debug("the first stream may wait for the statistics of the embedded NATS servers", "error", err)
+	}
 	began, voters := time.Now(), f.cluster.connected(f.cluster.others)
 	allThere := began
 	err := f.retry(ctx, func() error {
@@ -121,6 +124,17 @@ func (f *founding) run(ctx context.Context) error {
 	}
 	f.cluster.roll.update(func(p *presence) { p.Joined = true })
 	return f.dirs.setFounding(false)
+}
+
+// refreshStatistics makes the servers send their statistics now. NATS places a stream only on the servers whose statistics
+// show JetStream. A new leader asks the others for theirs, but would wait up to 10 s for its own.
+func (c *Cluster) refreshStatistics() error {
+	conn, err := c.server.ConnectAsSystem()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return errors.Join(conn.Publish("$SYS.REQ.SERVER.PING", nil), conn.FlushTimeout(checkInterval))
 }
 
 // awaitTurn returns nil if the server may turn JetStream on now.
