@@ -2,6 +2,7 @@ package nats_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -112,7 +113,8 @@ func TestAsyncAPIDescribesRealMessages(t *testing.T) {
 				d.check(d.channelOf(msg.Subject), msg.Header, msg.Data)
 			}
 			for _, request := range [][2]string{
-				{"status", ""}, {"consumers", ""}, {"snapshot", `{"path":"/app"}`}, {"get", `{"path":"/app/binary"}`}, {"get", `{"path":"/missing"}`},
+				{"status", ""}, {"consumers", ""}, {"snapshot", `{"path":"/app"}`}, {"follow", `{"after":0}`},
+				{"get", `{"path":"/app/binary"}`}, {"get", `{"path":"/missing"}`},
 				{"list", `{"path":"/app"}`}, {"set", `{"path":"/app/new","data":"x","create":true}`},
 				{"multi", `{"ops":[{"op":"check","path":"/app"},{"op":"set","path":"/app/new"}]}`}, {"delete", `{"path":"/app/new"}`},
 			} {
@@ -132,6 +134,21 @@ func TestAsyncAPIDescribesRealMessages(t *testing.T) {
 				t.Fatalf("follow: %+v, %v", reply, err)
 			}
 			d.check("followReply", reply.Header, reply.Data)
+			subscriber, received := org.connect("ben"), []byte(nil)
+			for ack := ""; !bytes.Contains(received, []byte("/blue/binary")); {
+				request := fmt.Appendf(nil, `{"name":"printer","paths":["/blue"],"pool":false,"ack":%q,"max":10,"wait_ms":1000}`, ack)
+				d.check("nextRequest", nil, request)
+				var page struct{ Ack string }
+				reply, err := subscriber.Request("ask.next", request, patience)
+				if err != nil || json.Unmarshal(reply.Data, &page) != nil || page.Ack == "" {
+					t.Fatalf("next: %+v, %v", reply, err)
+				}
+				d.check("nextReply", reply.Header, reply.Data)
+				ack, received = page.Ack, append(received, reply.Data...)
+			}
+			if !bytes.Contains(received, []byte(`"kind":"gap"`)) {
+				t.Errorf("next: no reply has a gap: %s", received)
+			}
 			id := org.setStream("ann").ID
 			ann := org.connect("ann")
 			declare(t, ann, "worker")
