@@ -149,6 +149,19 @@ func TestAsyncAPIDescribesRealMessages(t *testing.T) {
 			if !bytes.Contains(received, []byte(`"kind":"gap"`)) {
 				t.Errorf("next: no reply has a gap: %s", received)
 			}
+			var listed struct{ Consumers []struct{ ID int64 } }
+			reply, err = subscriber.Request("ask.consumer.list", []byte(`{"name":"printer"}`), patience)
+			if err != nil || json.Unmarshal(reply.Data, &listed) != nil || len(listed.Consumers) != 1 {
+				t.Fatalf("consumer.list: %+v, %v", reply, err)
+			}
+			d.check("consumer.listReply", reply.Header, reply.Data)
+			seek := fmt.Appendf(nil, `{"id":%d,"zxid":%d}`, listed.Consumers[0].ID, org.write("/blue/text", "later"))
+			d.check("consumer.seekRequest", nil, seek)
+			reply, err = subscriber.Request("ask.consumer.seek", seek, patience)
+			if err != nil || reply.Header.Get("Nats-Service-Error") != "" {
+				t.Fatalf("consumer.seek: %+v, %v", reply, err)
+			}
+			d.check("consumer.seekReply", reply.Header, reply.Data)
 			id := org.setStream("ann").ID
 			ann := org.connect("ann")
 			declare(t, ann, "worker")
