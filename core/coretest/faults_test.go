@@ -262,6 +262,9 @@ func (s *script) addVoter() {
 }
 
 func (s *script) removeVoter(i int) {
+	if s.awaitReady != nil {
+		s.awaitReady()
+	}
 	s.note("remove %s", s.Name(i))
 	s.voters = slices.DeleteFunc(s.voters, func(voter int) bool { return voter == i })
 	s.changeMembers(i, s.Remove)

@@ -14,7 +14,7 @@ import (
 // patchedRuns is how often the tests run for each bug. They stop at the first find, which at least half of the runs give.
 const patchedRuns = 50
 
-// The stories, the secured seeds and the simulation of etcd's clients find each patched bug.
+// The stories, the secured seeds, and the simulations of subscribers and of etcd's clients find each patched bug.
 // One build has all of them, and GROVE_PLANTED switches one on.
 func TestPatchedBugsAreFound(t *testing.T) {
 	overlay := writeOverlay(t)
@@ -27,7 +27,7 @@ func TestPatchedBugsAreFound(t *testing.T) {
 				program = etcd
 			}
 			args := []string{"-test.run=" + bug.test, fmt.Sprint("-test.count=", patchedRuns)}
-			if strings.HasPrefix(bug.test, securedSeeds) {
+			if strings.HasPrefix(bug.test, securedSeeds) || strings.HasPrefix(bug.test, subscriberSeeds) {
 				args = []string{"-test.run=" + bug.test, "-secured", fmt.Sprint("-seeds=", plantedSeeds)}
 			}
 			line, runs := runUntil(t, bug.name, regexp.MustCompile(bug.failure), program, args...)

@@ -188,6 +188,51 @@ var patchedBugs = []patchedBug{
 		"leap.Revision(revision, s.Time)", "leap.Revision(revision, map[bool]int64{false: s.Time}[BUG])",
 		restoringSeeds, "two restores share a number",
 	},
+	{
+		"idle-subscription-skips-change", "core/state/subscriptions/roots.go",
+		"s.Next = sdk.Position{Zxid: zxid}", "s.Next = sdk.Position{Zxid: zxid}; if BUG { s.Next.Index++ }",
+		subscriberSeeds, "a change is lost without a gap",
+	},
+	{
+		"returned-page-counts-as-done", "core/state/subscriptions/claim.go",
+		"case whole && c.Gap,", "case BUG && ack.Unfinished, whole && c.Gap,",
+		subscriberSeeds, "a change is lost without a gap",
+	},
+	{
+		"one-gap-covers-all-losses", "core/feed/subscribers/deliver.go",
+		"!sub.Covers(batch.To)", "!BUG && !sub.Covers(batch.To)",
+		overflowingSeeds, "a change is lost without a gap",
+	},
+	{
+		"renewal-acknowledges-nothing", "core/state/subscriptions/claim.go",
+		"c.From = ack.Before", "if !BUG || !ack.Working { c.From = ack.Before }",
+		subscriberSeeds, "a confirmed change returns: (restarting|standby)",
+	},
+	{
+		"reply-before-acknowledgement", "core/feed/subscribers/next.go",
+		"if err == nil {\n\t\tc.ack = nil", "if BUG && take == nil { err = nil }; if err == nil { c.ack = nil",
+		subscriberSeeds, "a confirmed change returns: (steady|idle|restarting|standby)",
+	},
+	{
+		"takeover-without-note", "core/state/subscriptions/claim.go",
+		"if c.Number != 0 && c.Holder != p.Holder {", "if !BUG && c.Number != 0 && c.Holder != p.Holder {",
+		subscriberSeeds, "a takeover goes unnoticed",
+	},
+	{
+		"repeated-renewal-succeeds", "core/state/subscriptions/claim.go",
+		"return ack.Working", "return !BUG && ack.Working",
+		subscriberSeeds, "a takeover goes unnoticed",
+	},
+	{
+		"member-fetches-nothing", "core/feed/unread/read.go",
+		"if err != nil || !own.Lost {", "if err != nil || !own.Lost || BUG {",
+		subscriberSeeds, "a needless gap",
+	},
+	{
+		"change-log-drops-unread", "core/feed/unread/keeper.go",
+		"if released || k.reach(", "if BUG || released || k.reach(",
+		subscriberSeeds, "a healthy member drops unread changes",
+	},
 }
 
 // These patterns run the simulation with the flag -secured.
@@ -195,6 +240,12 @@ const (
 	securedSeeds   = "^TestSimulation$"
 	fillingSeeds   = securedSeeds + "/[05]$"
 	restoringSeeds = securedSeeds + "/[16]$"
+)
+
+// These patterns run the simulation of subscribers.
+const (
+	subscriberSeeds  = "^TestSimulationOfSubscribers$"
+	overflowingSeeds = subscriberSeeds + "/^([48]|[13579][26]|[2468][048])$"
 )
 
 // A change of the source must not leave a bug without its place. TestPatchedBugsAreFound takes too long for every change.

@@ -29,6 +29,7 @@ type script struct {
 	changes int      // of the members
 
 	moreFaults []fault // that only this run can have
+	awaitReady func()  // unless it is nil, it runs before each round, and before a voter is removed
 }
 
 // fault is something that happens to a node, and perhaps to others.
@@ -43,6 +44,9 @@ type fault struct {
 // run plays all rounds.
 func (s *script) run() {
 	for range rounds {
+		if s.awaitReady != nil {
+			s.awaitReady()
+		}
 		f := s.draw()
 		if f.alone {
 			s.awaitLeader()
