@@ -173,12 +173,10 @@ func TestStoppedSubscriberHasAcknowledgedItsChanges(t *testing.T) {
 		second.gets(time.Second, "2")
 
 		second.stop() // while its request waits
-		third := startSubscriber(t, conn, "/red/a", natsmirror.Options{}, nil)
-		for i := range 5 {
-			third.gets(time.Second, "")
-			o.write("/red/a", fmt.Sprint(i))
-			third.gets(time.Second, fmt.Sprint(i))
-		}
+		second.gets(time.Second, "")
+		o.write("/red/a", "3")
+		second.gets(time.Second, "")
+		startSubscriber(t, conn, "/red/a", natsmirror.Options{}, nil).gets(time.Second, "3")
 	})
 }
 
