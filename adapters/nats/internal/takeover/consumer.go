@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -133,14 +134,19 @@ func (c consumer) pull(ctx context.Context, count int) (all []stored, err error)
 	if err != nil {
 		return nil, err
 	}
-	for len(all) < count {
+	for due := count; len(all) < due; {
 		msg, err := inbox.NextMsgWithContext(ctx)
 		if err != nil {
 			return nil, err
 		}
 		meta, err := msg.Metadata()
-		if err != nil { // a status ends the pull
-			break
+		if err != nil { // a status ends the pull, but in a NATS cluster it overtakes the messages, which wait for Raft
+			unsent, err := strconv.Atoi(msg.Header.Get(server.JSPullRequestPendingMsgs))
+			if err != nil {
+				break
+			}
+			due = count - unsent
+			continue
 		}
 		all = append(all, stored{meta.Sequence.Stream, msg.Header, msg.Data, meta.Timestamp, int(meta.NumDelivered), meta.Sequence.Consumer})
 	}

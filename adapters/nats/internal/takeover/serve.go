@@ -305,7 +305,9 @@ func (c *call) giveBack(ctx context.Context, messages []stored) error {
 // pageOf returns the page for the first of some messages, and their number. A page has either gaps or changes.
 func (c *call) pageOf(messages []stored) (page sdk.SubscriptionPage, used int) {
 	next := c.emptyReceipt()
-	next.Delivery = c.info.Delivered.Consumer
+	for i := range messages {
+		next.Delivery = max(next.Delivery, messages[i].delivery, c.info.Delivered.Consumer)
+	}
 	room := cmp.Or(c.request.MaxBytes, pageBytes)
 	for i := range min(len(messages), maxPage) {
 		change, gap := messages[i].read(c.request)
