@@ -89,9 +89,13 @@ type cable struct {
 	held    []byte
 }
 
-func (c *cable) Dial(network, address string) (_ net.Conn, err error) {
-	c.Conn, err = testhook.Dialer.Dial(network, address)
-	return c, err
+func (c *cable) Dial(network, address string) (net.Conn, error) {
+	conn, err := testhook.Dialer.Dial(network, address)
+	if err != nil {
+		return nil, err
+	}
+	c.Conn = conn
+	return c, nil
 }
 
 func (c *cable) Write(data []byte) (int, error) {
