@@ -195,15 +195,11 @@ func TestJetStreamStopsAfterTheLastTakeoverAndNoSubscriptionStartsIt(t *testing.
 	natstest.Run(t, func(t *testing.T) {
 		store := t.TempDir()
 		o := openSaving(t, map[string]any{"store_dir": store})
-		hasStreams := func() bool {
-			found, _ := filepath.Glob(store + "/jetstream/*/streams/GROVE")
-			return len(found) > 0
-		}
 		conn := o.connect("ann")
 		catchUpAsLibrary(t, declareAsLibrary(t, conn, "red", 1, ""))
 		o.writeAll("/red", "1")
 		callerOf(t, conn, "worker", "/red").gets("1")
-		if !hasStreams() {
+		if !hasJetStream(store) {
 			t.Fatal("the test does not find the stream")
 		}
 		time.Sleep(10 * time.Minute)
@@ -213,7 +209,7 @@ func TestJetStreamStopsAfterTheLastTakeoverAndNoSubscriptionStartsIt(t *testing.
 			conn := o.connect(login)
 			callerOf(t, conn, "new", "/open").gets("gap")
 			listedConsumers(t, conn)
-			if hasStreams() {
+			if hasJetStream(store) {
 				t.Fatalf("JetStream runs after a subscription of %q", login)
 			}
 		}
@@ -412,6 +408,31 @@ func TestOldAndNewWorkersShareAPool(t *testing.T) {
 		if got := slices.Sorted(slices.Values(append(handled["old"], handled["new"]...))); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 			t.Errorf("the pool has handled %d changes, want each of %d once", len(got), len(want))
 		}
+	})
+}
+
+func TestOldProcessThatPausesAfterAFailoverKeepsItsConsumer(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openSaving(t, nil)
+		conn := o.connect("ann")
+		old := declareAsLibrary(t, conn, "red", 1, "")
+		catchUpAsLibrary(t, old)
+		go func() {
+			for range 8 {
+				pullAsLibrary(old, 1)
+			}
+		}()
+		worker := callerOf(t, conn, "worker", "/red")
+		for range 2 {
+			worker.gets("")
+		}
+		if got := listedConsumers(t, conn); len(got) != 1 || got[0].ID != 0 {
+			t.Fatalf("12 s after the last pull, the client has %+v", got)
+		}
+		for range 2 {
+			worker.gets("")
+		}
+		hasMoved(t, conn)
 	})
 }
 

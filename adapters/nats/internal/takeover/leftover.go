@@ -13,7 +13,7 @@ import (
 
 const (
 	leftoverInterval = 10 * time.Second // between two looks; an old process asks for messages at least twice meanwhile
-	returnTime       = 30 * time.Second // within which an old process creates a deleted consumer again
+	returnTime       = 30 * time.Second // within which an old process that runs sends its next request
 	handlerTime      = 10 * time.Minute // after which the process that holds a message counts as gone
 )
 

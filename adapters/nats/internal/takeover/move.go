@@ -37,13 +37,17 @@ func (c *call) isMoveDue() bool {
 	tried := time.UnixMilli(c.last.Tried)
 	idle := c.info.NumPending == 0 && c.info.NumAckPending == 0 && c.info.NumWaiting == 0
 	due := tried.Before(time.Now().Truncate(moveInterval)) || idle && time.Since(tried) >= idleMoveInterval
-	return due && (c.request.Pool || c.info.NumAckPending == 0)
+	return due && !c.expectsOldProcess() && (c.request.Pool || c.info.NumAckPending == 0)
 }
+
+// expectsOldProcess reports whether an old process may only be pausing, as it does after the failure of a member.
+func (c *call) expectsOldProcess() bool { return time.Since(time.UnixMilli(c.last.Seen)) < returnTime }
 
 // move creates the subscription and deletes the consumer, and then returns errNoConsumer. It returns a gap if the stream has
 // one that must come first, and nothing if the consumer is still needed. Held has all pending messages, or none.
 func (c *call) move(ctx context.Context, held []stored) (page sdk.SubscriptionPage, err error) {
-	if len(held) > 0 && time.Since(time.UnixMilli(c.last.Tried)) < idleMoveInterval && c.mayAck.Load() {
+	justTried := time.Since(time.UnixMilli(c.last.Tried)) < idleMoveInterval
+	if len(held) > 0 && (justTried || c.expectsOldProcess()) && c.mayAck.Load() {
 		return page, nil
 	}
 	defer func() { c.last.Tried = time.Now().UnixMilli() }()

@@ -16,6 +16,7 @@ const receiptPrefix = "jetstream:"
 type receipt struct {
 	Created  int64   `json:"c,omitempty"` // of the consumer, in nanoseconds; 0 before the first page
 	Tried    int64   `json:"t,omitempty"` // the last attempt to move, in milliseconds
+	Seen     int64   `json:"o,omitempty"` // when an old process has last waited for a message, likewise
 	Messages []entry `json:"m,omitempty"`
 	Delivery uint64  `json:"d,omitempty"` // the consumer's count of deliveries when the process got those messages
 	Mark     string  `json:"g,omitempty"` // of the gap in the consumer's metadata, if the page is that gap

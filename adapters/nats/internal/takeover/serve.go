@@ -172,7 +172,7 @@ func (c *call) hasFilters() bool {
 
 // emptyReceipt returns a receipt that acknowledges nothing.
 func (c *call) emptyReceipt() receipt {
-	return receipt{Created: c.info.Created.UnixNano(), Tried: c.last.Tried, GapsTo: c.last.GapsTo}
+	return receipt{Created: c.info.Created.UnixNano(), Tried: c.last.Tried, Seen: c.last.Seen, GapsTo: c.last.GapsTo}
 }
 
 func (c *call) emptyPage() sdk.SubscriptionPage {
@@ -181,6 +181,9 @@ func (c *call) emptyPage() sdk.SubscriptionPage {
 
 // step returns a page, or how long to wait for the next step.
 func (c *call) step(ctx context.Context, acknowledges bool) (page sdk.SubscriptionPage, pause time.Duration, err error) {
+	if c.info.NumWaiting > 0 && c.info.NumPending == 0 && c.info.NumAckPending == 0 { // this package sends no pull then
+		c.last.Seen = time.Now().UnixMilli()
+	}
 	mark, err := c.owedGap(ctx)
 	switch {
 	case err != nil, mark != "" && c.request.Max == 0:
