@@ -222,8 +222,8 @@ func TestRepeatedRenewalLearnsOfATakeoverToo(t *testing.T) {
 	})
 }
 
-// A process gives up on a distant member, and repeats its request at the leader, which has a further change. The record of the
-// first attempt then enters the log behind that of the second.
+// A process gives up on a distant member, and repeats its request at the leader, which has a further change. The record of
+// the first attempt then enters the log behind that of the second.
 func TestLateRecordOfAnEarlierAttemptReturnsNoChange(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := openCluster(t, nil)

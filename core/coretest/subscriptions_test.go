@@ -43,8 +43,8 @@ var subscriptionEvents = []string{
 }
 
 // Under all faults, no change is lost without a gap, no confirmed change returns, a process learns of a takeover, and a
-// subscriber that has missed nothing gets no gap. The change log is short, so this test cannot share the runs of TestSimulation,
-// whose checks read the whole change log.
+// subscriber that has missed nothing gets no gap. The change log is short, so this test cannot share the runs of
+// TestSimulation, whose checks read the whole change log.
 func TestSimulationOfSubscribers(t *testing.T) {
 	usual := debug.SetGCPercent(300) // as in TestSimulation
 	var sum totals
@@ -240,8 +240,8 @@ const (
 	rarePath    = eventsRoot + "/rare"
 )
 
-// publisher writes numbered changes. Each transaction is conditional, and is repeated until it is committed. So the publisher
-// knows all changes and their order without the change log.
+// publisher writes numbered changes. Each transaction is conditional, and is repeated until it is committed. So the
+// publisher knows all changes and their order without the change log.
 type publisher struct {
 	cluster *Cluster
 	rand    *rand.Rand

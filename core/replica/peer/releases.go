@@ -15,9 +15,9 @@ import (
 // A member speaks only to members that support feature.Floor. So a leader has the votes of a majority that can read the
 // record which raises the level, and it sends that record to no other member.
 //
-// The port learns the level whenever it connects: a member accepts a greeting with a level that it supports. If that level is
-// below the floor, the port asks, because an old release can name a lower level than it has. All members connect to each
-// other every few seconds.
+// The port learns the level whenever it connects: a member accepts a greeting with a level that it supports. If that level
+// is below the floor, the port asks, because an old release can name a lower level than it has. All members connect to
+// each other every few seconds.
 var greetingText = strconv.Itoa(feature.Newest)
 
 // ErrOldRelease is in the error when the other node is too old for a cluster with this one.
