@@ -112,7 +112,7 @@ func TestLoginsOfAccountsAndUsers(t *testing.T) {
 			conn, err := natstest.Connect(o.url, c.login, client.Timeout(patience))
 			if err == nil {
 				got = "account"
-				if _, err := conn.Request("grove-service.follow", nil, patience); errors.Is(err, client.ErrNoResponders) {
+				if reply, _ := ask(t, conn, snapshotSubject, `{"path":"/"}`); reply["stream"] != nil { // only without an account
 					got = "user"
 				}
 				conn.Close()
