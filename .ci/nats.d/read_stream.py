@@ -1,7 +1,7 @@
 """Prints the data of messages in the stream GROVE, with nats-py alone.
 
-consume.py URL... --consumer NAME [--ca FILE]   reads a durable pull consumer, until it is stopped
-consume.py URL... --read FILTER COUNT           reads the first messages that match, without a consumer
+read_stream.py URL... --consumer NAME [--ca FILE]   reads a durable pull consumer, until it is stopped
+read_stream.py URL... --read FILTER COUNT           reads the first messages that match, without a consumer
 """
 
 import argparse
