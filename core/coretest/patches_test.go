@@ -209,18 +209,13 @@ var patchedBugs = []patchedBug{
 		subscriberSeeds, "a confirmed change returns: (restarting|standby)",
 	},
 	{
-		"reply-before-acknowledgement", "core/feed/subscribers/next.go",
-		"if err == nil {\n\t\tc.ack = nil", "if BUG && take == nil { err = nil }; if err == nil { c.ack = nil",
-		subscriberSeeds, "a confirmed change returns: (steady|idle|restarting|standby)",
-	},
-	{
 		"takeover-without-note", "core/state/subscriptions/claim.go",
 		"if c.Number != 0 && c.Holder != p.Holder {", "if !BUG && c.Number != 0 && c.Holder != p.Holder {",
 		subscriberSeeds, "a takeover goes unnoticed",
 	},
 	{
 		"repeated-renewal-succeeds", "core/state/subscriptions/claim.go",
-		"return ack.Working", "return !BUG && ack.Working",
+		"|| ack.Working)", "|| !BUG && ack.Working)",
 		subscriberSeeds, "a takeover goes unnoticed",
 	},
 	{

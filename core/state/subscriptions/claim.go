@@ -192,7 +192,7 @@ func (s *Subscription) noteOutdated(p Process, ack *Ack, at Place) (outdated boo
 	if i >= 0 {
 		s.Deposed = slices.Delete(s.Deposed, i, i+1)
 	} else if ack.ID == s.ID && ack.Number > s.Forgotten {
-		return ack.Working // a process that still works has lost its claim, and has missed the reply that said so
+		return false
 	}
 	if p.Pool {
 		return true
