@@ -205,15 +205,17 @@ func TestStalledProcessLearnsOfATakeover(t *testing.T) {
 	})
 }
 
-func TestRepeatedRenewalLearnsOfATakeoverToo(t *testing.T) {
+func TestGapComesAfterTheLateWorkOfAStalledProcess(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := openTeams(t)
 		slow := subscribeToRed(w)
 		w.setTea("10")
 		slow.gets("10")
 		time.Sleep(sdk.SubscriptionTimeout + time.Second)
-		slow.another().drains("10#2")
-		for attempt := range 2 { // the first reply is lost
+		other := slow.another()
+		other.drains("10#2")
+		for attempt := range 8 { // its handler still runs
+			other.gets("")
 			if !slow.stopAt(0, true).Outdated {
 				t.Errorf("attempt %d lets the process continue with its page", attempt+1)
 			}
@@ -458,6 +460,8 @@ func TestBadRequestsForChangesAreRefused(t *testing.T) {
 			"more than":      func(r *sdk.SubscriptionRequest) { r.Paths = slices.Repeat([]string{"/shop"}, 20_000) },
 			"max: 1001":      func(r *sdk.SubscriptionRequest) { r.Max = 1001 },
 			"not the ack of": func(r *sdk.SubscriptionRequest) { r.Ack = "1.2.3" },
+			"4.-1":           func(r *sdk.SubscriptionRequest) { r.Ack = "1.2.3.4.-1" },
+			"is negative":    func(r *sdk.SubscriptionRequest) { r.Start = &sdk.Position{Zxid: 4, Index: -1} },
 		} {
 			p := newProcess(t, n, nil, "/")
 			spoil(&p.request)

@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"crypto/rand"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -87,6 +88,76 @@ func TestStoppedSubscriberKeepsItsChangesBeyondTheChangeLog(t *testing.T) {
 		p.drains("a b c d")
 		quiet.drains("")
 		await(t, "the files are deleted", func() bool { return len(unreadFiles(cfg.Dir)) == 0 })
+	})
+}
+
+func TestACLsOfAnotherTeamPushNoChangeOut(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		cfg := withShortChangeLog(t)
+		cfg.UnreadBytes = 16 << 10
+		w := openTeamsOn(t, cfg)
+		w.root.must(create("/apps/red/tea", "first"))
+		p := newProcess(t, w.node, w.login("ruby"), "/")
+		p.drain()
+		w.setTea("a")
+		long := "/apps/blue/" + strings.Repeat("n", 2000)
+		w.root.must(create(long, ""))
+		for range 100 {
+			w.root.must(sdk.Op{Kind: sdk.OpSetACL, Path: long, ACL: onlyFor("bill"), Version: sdk.AnyVersion})
+			synctest.Wait()
+		}
+		w.flood()
+		p.drains("a")
+	})
+}
+
+func TestChangeWithAForgottenACLCostsNoEarlierChange(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeamsOn(t, withShortChangeLog(t))
+		w.root.must(create("/apps/red/tea", "first"))
+		w.root.must(create("/apps/red/door", "first"))
+		p := newProcess(t, w.node, w.login("ruby"), "/apps/red")
+		p.drain()
+		w.setTea("a", "b")
+		w.flood()
+		w.root.must(set("/apps/red/door", "x"))
+		for i := range 70 { // the state remembers fewer ACLs of a node
+			guest := sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "ip", ID: fmt.Sprint("10.0.0.", i)}}
+			w.root.must(sdk.Op{Kind: sdk.OpSetACL, Path: "/apps/red/door", ACL: append(onlyFor("ruby"), guest), Version: sdk.AnyVersion})
+		}
+		w.flood()
+		p.gets("a b")
+		p.gets("gap")
+	})
+}
+
+func TestManySubscriptionsOfAnAccountShareALimit(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		cfg := withShortChangeLog(t)
+		cfg.UnreadBytes = 8 << 10
+		w := openTeamsOn(t, cfg)
+		modest := newProcess(t, w.node, w.login("ruby"), "/apps/red/milk")
+		modest.drains("gap")
+		for i := range 40 {
+			p := newProcess(t, w.node, modest.by.Who, "/apps/red/tea", fmt.Sprint("/x", i))
+			p.request.Name = fmt.Sprint("n", i)
+			p.drains("gap")
+		}
+		w.root.must(create("/apps/red/milk", "kept"))
+		noise := make([]byte, 6<<10)
+		rand.Read(noise)
+		w.root.must(create("/apps/red/tea", string(noise)))
+		w.flood()
+		stored := int64(0)
+		for _, path := range unreadFiles(cfg.Dir) {
+			if info, err := os.Stat(path); err == nil && info.Size() > 1<<10 {
+				stored += info.Size()
+			}
+		}
+		if limit := 16 * cfg.UnreadBytes; stored > limit || stored < limit*3/4 {
+			t.Errorf("the files have %d bytes, and the limit is %d", stored, limit)
+		}
+		modest.drains("kept")
 	})
 }
 

@@ -35,8 +35,9 @@ type backlogStart struct {
 	claims       int
 }
 
-// countBacklog continues the count of a subscription up to a position, or until ctx ends.
-func (s *Service) countBacklog(ctx context.Context, sub *subscriptions.Subscription, end sdk.Position) (b backlog) {
+// countBacklog continues the count of a subscription up to a position, or until ctx ends. It begins no further read after
+// its share of the time.
+func (s *Service) countBacklog(ctx context.Context, sub *subscriptions.Subscription, end sdk.Position, share time.Duration) (b backlog) {
 	offset, behind := sub.Unread()
 	if !behind {
 		return backlog{}
@@ -46,12 +47,15 @@ func (s *Service) countBacklog(ctx context.Context, sub *subscriptions.Subscript
 	if b.of != start {
 		b = backlog{of: start, to: offset}
 	}
-	for b.to.Before(end) && ctx.Err() == nil {
+	for began := time.Now(); b.to.Before(end) && ctx.Err() == nil; {
 		batch, err := s.cfg.Unread.Read(ctx, unread.Query{Selection: sub.Selection, From: b.to, Until: end, Count: pageBytes, Bytes: pageBytes})
 		if err != nil {
 			break
 		}
 		b.add(sub, &batch)
+		if time.Since(began) > share {
+			break
+		}
 	}
 	s.withLocal(sub.ID, func(l *local) { l.backlog = b })
 	return b

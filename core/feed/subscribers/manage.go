@@ -102,13 +102,21 @@ func (s *Service) visible(client Client, command *sdk.SubscriptionCommand) (subs
 
 // list describes some subscriptions, and with count also their backlogs.
 func (s *Service) list(ctx context.Context, client Client, subs []managed, count bool) []sdk.Subscription {
-	ctx, cancel := context.WithTimeout(ctx, countTime)
+	end := time.Now().Add(countTime)
+	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
+	behind := 0
+	for _, sub := range subs {
+		if _, unread := sub.Unread(); unread {
+			behind++
+		}
+	}
 	list := make([]sdk.Subscription, len(subs))
 	for i, sub := range subs {
 		var b backlog
-		if count {
-			b = s.countBacklog(ctx, sub.Subscription, sub.end)
+		if _, unread := sub.Unread(); count && unread { // each gets its share, or one long backlog would hide all later ones
+			b = s.countBacklog(ctx, sub.Subscription, sub.end, time.Until(end)/time.Duration(behind))
+			behind--
 			b.lost = ctx.Err() == nil && s.hasLost(ctx, sub.Subscription, &b) || b.lost
 		}
 		list[i] = s.describe(client, sub.Subscription, &b)

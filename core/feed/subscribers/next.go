@@ -43,6 +43,7 @@ type view struct {
 	sub     *subscriptions.Subscription // a copy; nil if it is missing
 	end     sdk.Position                // of the changes that the subscription may get
 	floor   int64                       // of the change log
+	now     int64                       // on the steady clock
 	rights  rightsVersion
 	changed <-chan struct{} // is closed when the subscription changes
 }
@@ -126,8 +127,7 @@ func (c *call) step(ctx context.Context) (*sdk.SubscriptionPage, error) {
 	if c.ack != nil {
 		sub.Claims = nil // as it will be after the acknowledgement
 	}
-	now := c.cfg.Store.SteadyNow()
-	offer, retry := sub.Offer(c.process, now)
+	offer, retry := sub.Offer(c.process, v.now)
 	own := offer >= 0 && offer < len(sub.Claims) && sub.Claims[offer].Holder == c.process.Holder
 	switch {
 	case c.process.Pool && c.endTurn == nil && !own:
@@ -136,7 +136,7 @@ func (c *call) step(ctx context.Context) (*sdk.SubscriptionPage, error) {
 		return c.deliver(ctx, &v, offer)
 	}
 	until := c.deadline
-	if expiry := time.Now().Add(time.Duration(retry-now+1) * time.Millisecond); retry != 0 && expiry.Before(until) {
+	if expiry := time.Now().Add(time.Duration(retry-v.now+1) * time.Millisecond); retry != 0 && expiry.Before(until) {
 		until = expiry
 	}
 	return c.await(ctx, sub.ID, until, v.changed, loginsChanged)
@@ -159,6 +159,7 @@ func (c *call) look() (v view, err error) {
 		v.end = s.Subscriptions.End(sub)
 		v.changed = c.watch(sub.ID)
 	})
+	v.now = c.cfg.Store.SteadyNow()
 	return v, err
 }
 
@@ -168,7 +169,7 @@ func (c *call) mustDefine(v *view) bool {
 	if v.sub == nil || !slices.Equal(v.sub.Selection.Paths, c.paths) {
 		return true
 	}
-	offer, _ := v.sub.Offer(c.process, c.cfg.Store.SteadyNow())
+	offer, _ := v.sub.Offer(c.process, v.now)
 	return !v.sub.Selection.Reader.Equal(&v.reader) && (!c.defined || offer >= 0)
 }
 

@@ -38,7 +38,7 @@ func parseReceipt(text string) (r receipt, err error) {
 		return receipt{holder: rand.Uint64() | 1}, nil
 	}
 	_, err = fmt.Sscanf(text, receiptFormat, &r.id, &r.holder, &r.claim, &r.end.Zxid, &r.end.Index)
-	if err != nil || r.holder == 0 || r.String() != text {
+	if err != nil || r.holder == 0 || isNegative(&r.end) || r.String() != text {
 		return r, invalid("ack: %.100q is not the ack of a reply", text)
 	}
 	return r, nil
@@ -59,6 +59,8 @@ func ackOf(request *sdk.SubscriptionRequest, last receipt) *subscriptions.Ack {
 	return ack
 }
 
+func isNegative(at *sdk.Position) bool { return at != nil && (at.Zxid < 0 || at.Index < 0) }
+
 func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", sdk.CodeBadArguments, fmt.Sprintf(format, args...))
 }
@@ -72,6 +74,8 @@ func check(request *sdk.SubscriptionRequest) (paths []string, err error) {
 		return nil, invalid(`the name %.300q must have 1 to %d characters, and no space or any of . * > / \`, name, maxName)
 	case len(request.Paths) == 0:
 		return nil, invalid("paths: name at least one subtree, such as /shop")
+	case isNegative(request.Unfinished) || isNegative(request.Start):
+		return nil, invalid("a position is negative")
 	case request.Max < 0 || request.Max > sdk.MaxSubscriptionPage:
 		return nil, invalid("max: %d is not from 0 to %d", request.Max, sdk.MaxSubscriptionPage)
 	case request.Wait < 0 || request.Wait > sdk.MaxSubscriptionWait:

@@ -30,6 +30,7 @@ type block struct {
 
 	content weak.Pointer[content]   // readers share it until a garbage collection finds it unused
 	shutOut map[string]sdk.Position // by path: the last of those entries; nil until it is needed
+	shown   []uint64                // the sorted hashes of the paths that are not hidden; likewise
 }
 
 type content struct{ entries []Entry }
@@ -199,46 +200,4 @@ func (k *Keeper) load(b *block) (*content, error) {
 	loaded = &content{entries}
 	b.content = weak.Make(loaded)
 	return loaded, nil
-}
-
-// shutOutBy returns a test for the entries whose reader a later entry in some blocks shuts out.
-func (k *Keeper) shutOutBy(blocks backlog) (func(*Entry) bool, error) {
-	var all []map[string]sdk.Position
-	for _, b := range blocks {
-		if b.shutOuts == 0 {
-			continue
-		}
-		paths, err := k.shutOutPaths(b)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, paths)
-	}
-	return func(e *Entry) bool {
-		return slices.ContainsFunc(all, func(paths map[string]sdk.Position) bool { return paths[e.Path].Zxid >= e.At.Zxid })
-	}, nil
-}
-
-// shutOutPaths returns the field shutOut of a block, which it fills first if need be.
-func (k *Keeper) shutOutPaths(b *block) (map[string]sdk.Position, error) {
-	k.mu.Lock()
-	paths := b.shutOut
-	k.mu.Unlock()
-	if paths != nil {
-		return paths, nil
-	}
-	loaded, err := k.load(b)
-	if err != nil {
-		return nil, err
-	}
-	paths = map[string]sdk.Position{}
-	for _, e := range loaded.entries {
-		if e.ShutsOut {
-			paths[e.Path] = e.At
-		}
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	b.shutOut = paths
-	return paths, nil
 }

@@ -16,6 +16,7 @@ import (
 const (
 	blockBytes = 512 << 10 // of a full block, by Entry.Size
 	smallBlock = 64 << 10  // a smaller last block takes the next entries too
+	trimAfter  = 4 << 20   // bytes by which the files may grow in a round before their limits are checked
 )
 
 // Run copies, fetches and deletes unread changes until ctx ends.
@@ -60,13 +61,18 @@ func (k *Keeper) work(ctx context.Context) error {
 	if err := errors.Join(k.dropDamaged(), k.dropRead(needs)); err != nil {
 		return err
 	}
+	if err := k.trim(needs); err != nil { // first too, because a write fails on a full disk
+		return err
+	}
 	reachable, complete := true, true
+	var growth int64
 	for _, digest := range slices.Sorted(maps.Keys(needs)) {
 		n := needs[digest]
 		n.from = later(n.from, sdk.PositionAfter(erased))
 		if !reachable && k.needsOthers(digest, n) {
 			continue
 		}
+		_, before := k.backlogOf(digest).sizes()
 		switch err := k.extend(ctx, digest, n, sdk.PositionAfter(through)); {
 		case ctx.Err() != nil:
 			return nil
@@ -76,6 +82,14 @@ func (k *Keeper) work(ctx context.Context) error {
 			complete = false
 		case err != nil:
 			return err
+		}
+		_, after := k.backlogOf(digest).sizes()
+		growth += after - before
+		if growth > trimAfter {
+			growth = 0
+			if err := k.trim(needs); err != nil {
+				return err
+			}
 		}
 	}
 	if err := k.trim(needs); err != nil {
@@ -129,7 +143,10 @@ func (k *Keeper) extend(ctx context.Context, digest string, n need, until sdk.Po
 
 // appendTo returns a backlog with a batch that begins at its end, or at a position if it has no blocks.
 func (k *Keeper) appendTo(blocks backlog, digest string, from sdk.Position, batch Batch) (backlog, error) {
-	entries := batch.Entries
+	entries, err := k.withoutNeedless(blocks, batch.Entries)
+	if err != nil {
+		return nil, err
+	}
 	if len(blocks) > 0 {
 		last := blocks[len(blocks)-1]
 		if len(entries) == 0 {

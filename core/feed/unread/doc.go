@@ -19,7 +19,7 @@
 // [Keeper.Complete] reports when it has done so.
 //
 // A change of an ACL hides the earlier changes of its node from those whom it shuts out. The state knows only those in the
-// change log, so a backlog has them as entries too.
+// change log, so a backlog has them as entries too, if it has an earlier change of their node.
 //
 // # Format
 //

@@ -89,6 +89,7 @@ func (k *Keeper) fetch(ctx context.Context, q *Query) (Batch, error) {
 	for attempt := 1; ; attempt++ {
 		others := k.cfg.Store.OtherMembers(k.cfg.ID)
 		found, lacking, err := k.askAll(ctx, others, body, q.Until)
+		last := attempt == attempts || errors.Is(err, context.DeadlineExceeded)
 		switch {
 		case !found.Lost:
 			entries, err := decodeEntries(found.Content)
@@ -96,9 +97,9 @@ func (k *Keeper) fetch(ctx context.Context, q *Query) (Batch, error) {
 				return Batch{}, err
 			}
 			return k.recheck(ctx, q, Batch{Entries: entries, To: found.To}, found.Checked+1, func(*Entry) bool { return false })
-		case err == nil, attempt == attempts && 2*(lacking+1) > len(others)+1:
+		case err == nil, last && 2*(lacking+1) > len(others)+1:
 			return Batch{To: found.To, Lost: true}, nil
-		case attempt == attempts, !sleep.For(ctx, retryPause):
+		case last, !sleep.For(ctx, retryPause):
 			return Batch{}, fmt.Errorf("%w: this member lacks unread changes, and cannot fetch them: %w", sdk.ErrNotServing, err)
 		}
 	}

@@ -1,6 +1,7 @@
 package unread
 
 import (
+	"hash/maphash"
 	"log/slog"
 	"sync"
 	"time"
@@ -36,6 +37,7 @@ type Config struct {
 type Keeper struct {
 	cfg    Config
 	folder *blockfiles.Folder
+	seed   maphash.Seed // for block.shown
 
 	mu       sync.Mutex         // guards all below, and the caches of the blocks
 	backlogs map[string]backlog // by the digest of their selection
@@ -51,7 +53,7 @@ func New(cfg Config) *Keeper {
 		Name: Folder, Subject: "the store of unread changes",
 		Damage: "a file of unread changes is damaged: the member fetches them from the other members, or the subscriber gets a gap",
 	})
-	return &Keeper{cfg: cfg, folder: folder, backlogs: map[string]backlog{}, suspects: map[*block]bool{}}
+	return &Keeper{cfg: cfg, folder: folder, seed: maphash.MakeSeed(), backlogs: map[string]backlog{}, suspects: map[*block]bool{}}
 }
 
 // Limit returns Config.Bytes.

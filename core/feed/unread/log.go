@@ -78,7 +78,7 @@ func (c *collector) collect(s *fsm.State, transactions []sdk.Transaction, aclOf 
 	for _, t := range transactions {
 		first := 0
 		if t.Zxid == c.To.Zxid {
-			first = c.To.Index
+			first = max(c.To.Index, 0)
 		}
 		for i := first; i < len(t.Changes); i++ {
 			change := &t.Changes[i]

@@ -17,10 +17,17 @@ var ErrAgain = errors.New("the change log has changed during the read")
 func (k *Keeper) Read(ctx context.Context, q Query) (Batch, error) {
 	batch, err := k.read(ctx, &q)
 	batch.Entries = slices.DeleteFunc(batch.Entries, func(e Entry) bool { return e.Hidden })
+	switch i := slices.IndexFunc(batch.Entries, func(e Entry) bool { return e.Unknown }); {
+	case i == 0:
+		at := batch.Entries[0].At
+		batch = Batch{To: sdk.Position{Zxid: at.Zxid, Index: at.Index + 1}, Lost: true}
+	case i > 0:
+		batch = Batch{Entries: batch.Entries[:i], To: batch.Entries[i].At}
+	}
 	return batch, err
 }
 
-// read works like Read, and also returns the hidden entries.
+// read works like Read, and also returns the hidden and the unknown entries.
 func (k *Keeper) read(ctx context.Context, q *Query) (Batch, error) {
 	if !q.From.Before(q.Until) {
 		return Batch{To: q.From}, nil
@@ -105,7 +112,7 @@ func (k *Keeper) recheck(ctx context.Context, q *Query, batch Batch, since int64
 				break
 			}
 			shown, known := p.shows(&e, since, shutOut(&e))
-			c.take(&e, shown && !e.Hidden, known || e.Hidden)
+			c.take(&e, shown && !e.Hidden, (known || e.Hidden) && !e.Unknown)
 			if c.full {
 				return
 			}
@@ -115,17 +122,11 @@ func (k *Keeper) recheck(ctx context.Context, q *Query, batch Batch, since int64
 	return c.Batch, err
 }
 
-// take adds an entry that is shown or shuts the reader out. The batch ends at an entry whose permissions are unknown. If
-// that is its first position, the batch is the loss of that entry.
+// take adds an entry that is shown, that shuts the reader out, or whose permissions are unknown.
 func (c *collector) take(e *Entry, shown, known bool) {
 	switch {
 	case !known:
-		c.To = e.At
-		c.full = true
-		if e.At == c.query.From {
-			c.To.Index++
-			c.Lost = true
-		}
+		c.add(&Entry{At: e.At, Time: e.Time, Kind: e.Kind, Path: e.Path, ShutsOut: e.Kind == sdk.ACLChanged, Unknown: true})
 	case shown || e.ShutsOut:
 		e.Hidden = !shown
 		c.add(e)

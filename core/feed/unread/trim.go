@@ -44,45 +44,62 @@ func (k *Keeper) withinSize(blocks backlog) backlog {
 	return blocks
 }
 
-// trim deletes the blocks that are too old. While the disk is short, it also deletes the oldest blocks of the account that
-// takes the most space.
+// copiesOfAccount limits the files of all backlogs of an account, as a multiple of Config.Bytes.
+const copiesOfAccount = 16
+
+// trim deletes the blocks that are too old. While an account is beyond its limit or the disk is short, it also deletes the
+// oldest blocks of the largest backlog of the account that takes the most space.
 func (k *Keeper) trim(needs map[string]need) error {
 	stored := int64(0)
-	ofAccount := map[string]int64{}
+	ofAccount, ofBacklog := map[string]int64{}, map[string]int64{}
+	count := func(digest string) {
+		size, bytes := k.backlogOf(digest).sizes()
+		if size == 0 { // it has nothing to delete
+			bytes = 0
+		}
+		ofAccount[needs[digest].selection.Reader.Account] += bytes - ofBacklog[digest]
+		stored += bytes - ofBacklog[digest]
+		ofBacklog[digest] = bytes
+	}
 	for digest := range k.all() {
 		for k.isOld(k.backlogOf(digest)[0]) {
 			if err := k.dropFirst(digest); err != nil {
 				return err
 			}
 		}
-		_, bytes := k.backlogOf(digest).sizes()
-		ofAccount[needs[digest].selection.Reader.Account] += bytes
-		stored += bytes
+		count(digest)
 	}
 	k.folder.SetStored(stored)
 	if stored == 0 {
 		return nil
 	}
-	for room := k.folder.Room(); stored > room; {
-		victim, most := "", int64(0)
-		for digest, blocks := range k.all() {
-			if bytes := ofAccount[needs[digest].selection.Reader.Account]; bytes > most && (len(blocks) > 1 || blocks[0].size > 0) {
-				victim, most = digest, bytes
-			}
-		}
-		if victim == "" {
+	for room := k.folder.Room(); stored > 0; {
+		account := largest(ofAccount, func(string) bool { return true })
+		if stored <= room && ofAccount[account] <= copiesOfAccount*k.cfg.Bytes {
 			break
 		}
-		account, first := needs[victim].selection.Reader.Account, k.backlogOf(victim)[0]
-		k.cfg.Logger.Warn("unread changes are deleted to leave room on the disk", "account", account, "bytes", first.size)
+		victim := largest(ofBacklog, func(digest string) bool { return needs[digest].selection.Reader.Account == account })
+		k.cfg.Logger.Warn("unread changes are deleted, because the disk is short or their account has too many",
+			"account", account, "bytes", k.backlogOf(victim)[0].size)
 		if err := k.dropFirst(victim); err != nil {
 			return err
 		}
-		ofAccount[account] -= first.stored
-		stored -= first.stored
+		count(victim)
 	}
 	k.folder.SetStored(stored)
 	return nil
+}
+
+// largest returns the key with the most bytes among those that pass a test.
+func largest(bytesOf map[string]int64, passes func(string) bool) (found string) {
+	most := int64(0)
+	for key, bytes := range bytesOf {
+		if bytes > most && passes(key) {
+			found = key
+			most = bytes
+		}
+	}
+	return found
 }
 
 // isOld reports whether a block has a change that is older than Config.Age on the steady clock.

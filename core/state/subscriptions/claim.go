@@ -158,8 +158,8 @@ type Ack struct {
 // acknowledge carries out an Ack, and reports whether another process has taken the claim over.
 func (s *Subscription) acknowledge(p Process, ack *Ack, at Place) (outdated bool) {
 	i := slices.IndexFunc(s.Claims, func(c Claim) bool { return c.Number == ack.Number && c.Holder == p.Holder })
-	if i < 0 { // a repeated renewal must fail too, because the first reply may be lost
-		return !ack.Undelivered && (s.noteOutdated(p, ack, at) || ack.Working)
+	if i < 0 { // a process that still works can overwrite results later, so its gap waits for its last acknowledgement
+		return !ack.Undelivered && (ack.Working || s.noteOutdated(p, ack, at))
 	}
 	c := &s.Claims[i]
 	whole := !ack.Working && !ack.Unfinished && !ack.Undelivered

@@ -97,8 +97,8 @@ func (t *Table) define(d *Define, at Place) error {
 		return sdk.ErrRevoked
 	}
 	selection := &Selection{Reader: d.Reader, Paths: d.Paths, History: t.history}
-	cache := rightsCache{}
-	rights := cache.of(&d.Reader, at.Accounts)
+	cache := newRightsCache(at.Accounts)
+	rights := cache.of(&d.Reader)
 	s := t.byKey[d.Key]
 	if s == nil {
 		return t.create(d, selection, rights, at)
@@ -126,14 +126,14 @@ func (t *Table) define(d *Define, at Place) error {
 			t.moveTo(s, offset, at)
 		case moves:
 			t.moveTo(s, at.Position, at)
-		case exceeds(rights, cache.of(&old.Reader, at.Accounts), d.Paths):
+		case rights.exceeds(cache.of(&old.Reader), d.Paths):
 			s.Widened = at.Position
 		}
 	})
 	return nil
 }
 
-func (t *Table) create(d *Define, selection *Selection, rights sdk.Rights, at Place) error {
+func (t *Table) create(d *Define, selection *Selection, rights *readable, at Place) error {
 	user := accounts.UserOfAccount(at.Accounts, d.Key.Account)
 	if err := t.makeRoom(user, weight(d.Paths), nil, at); err != nil {
 		return err

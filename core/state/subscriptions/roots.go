@@ -111,11 +111,13 @@ func (t *Table) changedBelow(r *root, zxid int64) {
 }
 
 // setRoots gives a subscription the roots that fit its paths and some rights. A frontend's subscription has no rights.
-func (t *Table) setRoots(s *Subscription, rights sdk.Rights, at Place) {
+func (t *Table) setRoots(s *Subscription, rights *readable, at Place) {
 	everywhere := rights.Admin || len(rights.Keys) > 0
 	roots := slices.Clone(s.Selection.Paths)
-	if !everywhere && len(rights.Subtrees) > 0 {
-		roots = append(roots, readableSpaces(rights, s.Selection.Paths, at.Accounts)...)
+	if !everywhere {
+		for _, path := range s.Selection.Paths {
+			roots = append(roots, below(rights.spaces, path)...)
+		}
 	}
 	slices.Sort(roots)
 	roots = slices.Compact(roots)
@@ -126,29 +128,4 @@ func (t *Table) setRoots(s *Subscription, rights sdk.Rights, at Place) {
 	s.Roots = roots
 	s.Everywhere = everywhere
 	t.roots.add(s, at.Position.Zxid-1)
-}
-
-// readableSpaces returns the spaces in some subtrees of which some rights allow reading a part.
-func readableSpaces(rights sdk.Rights, roots []string, table *accounts.Table) (paths []string) {
-	for _, subtree := range rights.Subtrees {
-		if space := table.SpaceOf(subtree.Path); space != nil && subtree.Perms&sdk.PermRead != 0 && within(space.Path, roots) {
-			paths = append(paths, space.Path)
-		}
-	}
-	for _, space := range table.Spaces() { // the rights do not list a space in which they equal those above it
-		if within(space.Path, roots) && rights.At(space.Path)&sdk.PermRead != 0 {
-			paths = append(paths, space.Path)
-		}
-	}
-	return paths
-}
-
-// within reports whether a path is in one of some subtrees.
-func within(path string, roots []string) bool {
-	return slices.ContainsFunc(roots, func(root string) bool { return sdk.Below(path, root) })
-}
-
-// overlaps reports whether the subtree at a path shares nodes with one of some subtrees.
-func overlaps(path string, roots []string) bool {
-	return slices.ContainsFunc(roots, func(root string) bool { return sdk.Below(path, root) || sdk.Below(root, path) })
 }
