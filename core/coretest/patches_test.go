@@ -215,7 +215,7 @@ var patchedBugs = []patchedBug{
 	},
 	{
 		"repeated-renewal-succeeds", "core/state/subscriptions/claim.go",
-		"|| ack.Working)", "|| !BUG && ack.Working)",
+		"(ack.Working || s.noteOutdated(p, ack, at))", "(!BUG && ack.Working || s.noteOutdated(p, ack, at))",
 		subscriberSeeds, "a takeover goes unnoticed",
 	},
 	{
