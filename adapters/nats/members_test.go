@@ -425,7 +425,6 @@ func (f *fleet) setMember(id string, is bool) {
 func (f *fleet) start(id string) {
 	relay, err := NewRelay()
 	f.must(err)
-	relay.PermitReplacement(func() error { return nil })
 	relay.Start(func(_ context.Context, member string) (net.Conn, error) { return f.link(id, member) })
 	f.mu.Lock()
 	f.relays[id] = relay

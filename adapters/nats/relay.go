@@ -32,10 +32,6 @@ func (r *Relay) Start(link func(ctx context.Context, member string) (net.Conn, e
 	r.relay.Start(link)
 }
 
-// PermitReplacement lets a majority of the members replace a NATS cluster whose data it lacks, whenever may returns nil.
-// Call it before Start.
-func (r *Relay) PermitReplacement(may func() error) { r.relay.MayAbandon = may }
-
 // Serve gives the adapter a connection that another member has opened. It returns when the connection has ended.
 func (r *Relay) Serve(link net.Conn) { r.relay.Serve(link) }
 

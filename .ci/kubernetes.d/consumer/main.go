@@ -26,6 +26,7 @@ func main() {
 	login := flag.String("login", "", "`USER:PASSWORD` of an account")
 	name := flag.String("name", "", "`NAME` of the consumer")
 	create := flag.Bool("create", false, "create the consumer, and exit")
+	wake := flag.Bool("wake", false, "ask for the stream, which makes Grove fill it, and exit")
 	limit := flag.Int("n", -1, "exit after this number of acknowledged messages")
 	flag.Parse()
 
@@ -38,6 +39,12 @@ func main() {
 	js, err := jetstream.New(conn)
 	if err != nil {
 		log.Fatal(err)
+	}
+	if *wake {
+		if _, err := js.Stream(context.Background(), stream); err != nil {
+			log.Fatal(err)
+		}
+		return
 	}
 	if *create {
 		if _, err := js.CreateConsumer(context.Background(), stream, jetstream.ConsumerConfig{

@@ -244,7 +244,6 @@ func (b *backend) startRelay() {
 	if b.relay == nil {
 		return
 	}
-	b.relay.PermitReplacement(func() error { return nil }) // the peer port refuses a member that could not follow
 	b.relay.Start(b.node.Link)
 	// The core waits for the relay's connections when it closes, so the relay must close first. Closing it twice is safe.
 	b.closeLater(relayName, b.relay)

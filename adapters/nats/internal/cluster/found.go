@@ -146,7 +146,7 @@ func (f *founding) awaitTurn(ctx context.Context) error {
 	f.follows = o.joined
 	switch o.decide() {
 	case abandon:
-		f.abandon(ctx, o.members, o.zxid, all)
+		f.abandon(o.members, o.zxid, all)
 		fallthrough
 	case wait:
 		f.decided = time.Time{}

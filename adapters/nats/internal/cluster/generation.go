@@ -9,7 +9,6 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -59,9 +58,9 @@ func (m *Member) enterGeneration() (err error) {
 	return err
 }
 
-// abandon chooses the next generation, if a majority of the members has answered and the feature level permits it.
-func (m *Member) abandon(ctx context.Context, members int, zxid int64, all attendance) {
-	if len(all) > members/2 && relay.MayAbandon(ctx, m.config.Relay) == nil {
+// abandon chooses the next generation, if a majority of the members has answered.
+func (m *Member) abandon(members int, zxid int64, all attendance) {
+	if len(all) > members/2 {
 		m.config.Log.Warn("the NATS streams are replaced, because absent members have their data: durable consumers get a gap and a snapshot")
 		m.generation.hear(max(zxid, m.generation.own+1))
 	}
@@ -76,7 +75,7 @@ func (m *Member) abandonIfStuck(ctx context.Context, c *Cluster, status sdk.Stat
 	case c.stuck < abandonTimeout:
 		c.stuck += checkInterval
 	default:
-		m.abandon(ctx, len(status.Members), status.Zxid, c.callRoll(ctx))
+		m.abandon(len(status.Members), status.Zxid, c.callRoll(ctx))
 	}
 }
 

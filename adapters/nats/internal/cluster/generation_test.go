@@ -1,14 +1,10 @@
 package cluster
 
 import (
-	"errors"
 	"os"
-	"sync/atomic"
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
-
-	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 )
 
 // Only a raft group that cannot elect a leader makes the members replace their streams.
@@ -79,30 +75,12 @@ func TestMemberEntersANewerGeneration(t *testing.T) {
 	}
 }
 
-// A member of release 0.9.0 cannot follow into a new generation, so the feature level must have shut that release out.
-func TestOnlyAMajorityAtTheNewLevelAbandonsTheCluster(t *testing.T) {
-	r, err := relay.New()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Close()
-	var raised atomic.Bool
-	r.MayAbandon = func() error {
-		if !raised.Load() {
-			return errors.New("the level is 7")
-		}
-		return nil
-	}
-	r.Start(nil)
-	m := &Member{config: Config{Log: quiet, Relay: r.Setting()}}
+func TestOnlyAMajorityAbandonsTheCluster(t *testing.T) {
+	m := &Member{config: Config{Log: quiet}}
 	abandons := func(answers int) bool {
-		m.abandon(t.Context(), 3, 7, make(attendance, answers))
+		m.abandon(3, 7, make(attendance, answers))
 		return m.generation.check() != nil
 	}
-	if abandons(2) {
-		t.Error("the members abandon the NATS cluster during an upgrade")
-	}
-	raised.Store(true)
 	if abandons(1) {
 		t.Error("a single member abandons the NATS cluster")
 	}

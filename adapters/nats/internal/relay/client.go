@@ -57,15 +57,6 @@ func Accept(ctx context.Context, setting string) (net.Conn, error) {
 	return request(ctx, routeDialer(setting), setting, requestWait)
 }
 
-// MayAbandon returns nil if the members may replace their NATS cluster, and otherwise the reason why not.
-func MayAbandon(ctx context.Context, setting string) error {
-	conn, err := request(ctx, DialTCP, setting, requestAbandon)
-	if err == nil {
-		_ = conn.Close()
-	}
-	return err
-}
-
 // request sends a request to the relay, and returns the connection once the relay has answered that it is ready.
 func request(ctx context.Context, dial Dialer, setting, text string) (net.Conn, error) {
 	address, secret, _ := strings.Cut(setting, " ")

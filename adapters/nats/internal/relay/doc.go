@@ -2,14 +2,13 @@
 // It carries the server's requests to the adapter. It also carries the connections between the embedded NATS servers of a
 // cluster through the ports that the members already use for each other, and so through their TLS.
 //
-// The [Relay] runs in the Grove server, which creates it through package nats. The adapter calls [Dial], [Accept], [Await]
-// and [MayAbandon]. Each call connects to the relay on loopback and sends one of these lines:
+// The [Relay] runs in the Grove server, which creates it through package nats. The adapter calls [Dial], [Accept]
+// and [Await]. Each call connects to the relay on loopback and sends one of these lines:
 //
 //	SECRET dial MEMBER   connect to the adapter of that member
 //	SECRET wait          wait until the adapter of another member connects to this one
 //	SECRET consumers     wait until the server asks for the consumers, in JSON
 //	SECRET profiles      wait until the server asks for a profile, in HTTP
-//	SECRET abandon       ask whether the members may replace their NATS cluster
 //
 // The relay answers with the line "ready" or with the reason for a failure. It knows nothing of the bytes after "ready".
 // It ends a connection on which the other member has sent nothing for 10 seconds.

@@ -15,10 +15,6 @@ import (
 
 // Relay connects the adapter of this member to its server, and to the adapters of the other members.
 type Relay struct {
-	// MayAbandon returns why the members cannot replace their NATS cluster, or nil. Without it they never do.
-	// Set it before Start.
-	MayAbandon func() error
-
 	listener  net.Listener
 	secret    string
 	greetings greetings
@@ -45,10 +41,9 @@ const (
 const (
 	maxLine = 256 // the bytes of a first line
 
-	requestDial    = "dial "
-	requestWait    = "wait"
-	requestAbandon = "abandon"
-	answerReady    = "ready"
+	requestDial = "dial "
+	requestWait = "wait"
+	answerReady = "ready"
 )
 
 // New returns a relay that accepts connections after Start.
@@ -160,14 +155,6 @@ func (r *Relay) handle(conn net.Conn, link func(ctx context.Context, member stri
 		return
 	}
 	defer conn.Close()
-	if request == requestAbandon && r.MayAbandon != nil {
-		answer := answerReady
-		if err := r.MayAbandon(); err != nil {
-			answer = oneLine(err)
-		}
-		_, _ = fmt.Fprintln(conn, answer) // the adapter may have gone
-		return
-	}
 	member, dials := strings.CutPrefix(request, requestDial)
 	if !dials {
 		_, _ = fmt.Fprintln(conn, "the request is unknown") // the adapter may have gone

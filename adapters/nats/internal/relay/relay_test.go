@@ -25,7 +25,6 @@ func TestRelayAsksForTheSecret(t *testing.T) {
 	}
 	defer relay.Close()
 	linked := make(chan string, 1)
-	relay.MayAbandon = func() error { return errors.New("not\nyet") }
 	relay.Start(func(_ context.Context, member string) (net.Conn, error) {
 		if member != "n2" {
 			return nil, errors.New(member + " is not a member")
@@ -38,7 +37,7 @@ func TestRelayAsksForTheSecret(t *testing.T) {
 	address, secret, _ := strings.Cut(relay.Setting(), " ")
 	for _, test := range []struct{ line, want string }{
 		{"guess dial n2", ""}, {" dial n2", ""}, {strings.Repeat("x", 2*maxLine), ""},
-		{secret + " abandon", "not yet"}, {secret + " dial n9", "n9 is not a member"}, {secret + " dial n2", answerReady},
+		{secret + " dial n9", "n9 is not a member"}, {secret + " dial n2", answerReady},
 	} {
 		conn, err := net.Dial("tcp", address)
 		if err != nil {
