@@ -355,6 +355,11 @@ func gatedCalls(ctx context.Context, n *Node) map[string]gatedCall {
 		"Snapshot":     {needData, func() error { return closed(n.Snapshot(ctx, "/")) }},
 		"StreamOf":     {needData, func() error { return errOf(n.StreamOf(ctx, who, false)) }},
 
+		"ManageSubscriptions": {needData, func() error {
+			return errOf(n.ManageSubscriptions(ctx, sdk.Subscriber{}, sdk.SubscriptionCommand{Do: sdk.ListSubscriptions}))
+		}},
+		"NextChanges": {needData, func() error { return errOf(n.NextChanges(ctx, sdk.Subscriber{}, sdk.SubscriptionRequest{})) }},
+
 		"MoveLeader": {needRecentData, func() error { return n.MoveLeader(ctx, sdk.Operator{}, "n2") }},
 		"SnapshotAs": {needRecentData, func() error { return closed(n.SnapshotAs(ctx, who, "/")) }},
 	}
@@ -369,8 +374,8 @@ var otherMethods = map[string]string{
 	"they use no replicated state": "Admit AwaitOutage CheckLogin ClientBudget Clients Close Link PrepareStop " +
 		"Revocations Revoke",
 	"status, doctor and metrics must describe a member that cannot serve": "ACL AccountCounts Activity ContinuousBackups Counts Denials " +
-		"DenialsFor FeatureLevels GateStats HashedUsers Identities Integrity IsAdministrator Level Measure MemberStates MemoryUse " +
-		"OperatorRequests RuleTotals Rules RulesFor SpaceStats Status Trouble Vitals VitalsOf",
+		"DenialsFor FeatureLevels GateStats HashedUsers HasUnreadChanges Identities Integrity IsAdministrator Level Measure MemberStates " +
+		"MemoryUse OperatorRequests RuleTotals Rules RulesFor SpaceStats Status Trouble Vitals VitalsOf",
 }
 
 func TestEveryMethodSaysWhatItNeeds(t *testing.T) {

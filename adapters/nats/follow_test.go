@@ -79,6 +79,7 @@ func TestCopyWithoutAnAccountGetsAGapOnlyForSpacesInItsSubtree(t *testing.T) {
 		o.write("/green", "public")
 		beside, above := continuation(t, conn, "/open"), continuation(t, conn, "/")
 		o.do(access.Request{Do: access.AddSpace, Name: "green", Path: "/green"})
+		natstest.Settle() // a snapshot is refused while the adapter learns of the space
 		hidden := continuation(t, conn, "/")
 		o.write("/green", "of the team")
 		o.write("/open", "1")

@@ -1,7 +1,7 @@
 package health
 
 import (
-	"slices"
+	"reflect"
 	"testing"
 
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
@@ -19,7 +19,7 @@ func TestOwnerSeesOnlyWhichOfItsOwnConsumersHaveMissedChanges(t *testing.T) {
 	e := NewExaminer(new(fakeCluster), localVitals, nil)
 	check := func(who []sdk.Identity, want ...doctor.ConsumerFault) {
 		t.Helper()
-		if got := e.Redact(t.Context(), probes, who)[0].Frontends[0].Consumers; !slices.Equal(got, want) {
+		if got := e.Redact(t.Context(), probes, who)[0].Frontends[0].Consumers; !reflect.DeepEqual(got, want) {
 			t.Errorf("%v sees %v, want %v", who, got, want)
 		}
 	}
