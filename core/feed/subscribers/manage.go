@@ -46,7 +46,7 @@ func (s *Service) Manage(ctx context.Context, client Client, command *sdk.Subscr
 		b.oldest, err = s.oldestOf(ctx, sub)
 		change.Skip = &b.oldest.At
 	case sdk.SeekSubscription:
-		change.Seek = &sdk.Position{Zxid: max(command.Zxid, 1)}
+		change.Seek = &sdk.Position{Zxid: min(max(command.Zxid, 1), s.cfg.Store.Zxid()+1)}
 		if command.Time != 0 {
 			*change.Seek, err = s.positionAt(ctx, sub, command.Time)
 		}

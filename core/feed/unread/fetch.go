@@ -33,6 +33,7 @@ type request struct {
 type answer struct {
 	To      sdk.Position
 	Lost    bool
+	Behind  bool   // the member has not come so far, and says nothing else
 	Content []byte // see encodeEntries
 	Checked int64  // the member has applied the changes of ACLs up to this zxid
 }
@@ -56,7 +57,7 @@ func (k *Keeper) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	})
 	r.Query.Until = earlier(r.Query.Until, sdk.PositionAfter(checked))
 	if behind || !r.Query.From.Before(r.Query.Until) {
-		return nil, errBehind
+		return encode(answer{Behind: true})
 	}
 	batch, err := k.readOwn(ctx, &r.Query, k.cfg.Changes.FactsAfter)
 	if err != nil {
@@ -121,6 +122,9 @@ func (k *Keeper) askAll(ctx context.Context, members []string, body []byte, unti
 			text, err := k.cfg.Peers.Call(ctx, member, question.Unread, body)
 			if err == nil {
 				err = gob.NewDecoder(bytes.NewReader(text)).Decode(&r.answer)
+			}
+			if err == nil && r.Behind {
+				err = errBehind
 			}
 			if err != nil {
 				r.err = fmt.Errorf("member %s: %w", member, err)

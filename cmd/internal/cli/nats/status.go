@@ -153,7 +153,7 @@ func printPublishers(out *cli.Output, publishers []publisher) error {
 func note(m *adapter.Metrics) string {
 	faults := slices.DeleteFunc([]string{m.Why, m.Copies, m.KV}, func(text string) bool { return text == "" })
 	if len(faults) == 0 && m.Resting {
-		return "ready; the shared stream is filled at its first use, and the streams of accounts do not need it"
+		return "ready; the shared stream is filled at its first use, and subscriptions and the streams of accounts do not need it"
 	}
 	if len(faults) == 0 && m.Filling {
 		return "the stream is being filled from the change log"

@@ -72,7 +72,7 @@ func TestNatsStatusWithoutPublisher(t *testing.T) {
 func TestNatsStatusOfARestingServer(t *testing.T) {
 	var out bytes.Buffer
 	err := printPublishers(cli.NewEnv(nil, &out, &out).Out, []publisher{{Metrics: adapter.Metrics{Node: "n1", Resting: true}}})
-	if want := " ready; the shared stream is filled at its first use, and the streams of accounts do not need it\n"; err != nil || !strings.HasSuffix(out.String(), want) {
+	if want := " ready; the shared stream is filled at its first use, and subscriptions and the streams of accounts do not need it\n"; err != nil || !strings.HasSuffix(out.String(), want) {
 		t.Errorf("%v\n%swant %q", err, &out, want)
 	}
 }
