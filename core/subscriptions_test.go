@@ -310,6 +310,11 @@ func TestOperatorMovesAnOffset(t *testing.T) {
 		p.drains("gap b c")
 		p.manage(sdk.SubscriptionCommand{Do: sdk.SeekSubscription, ID: id, Time: noon})
 		p.drains("gap c")
+		moved := p.manage(sdk.SubscriptionCommand{Do: sdk.SeekSubscription, ID: id, Zxid: b + 1000})[0]
+		if want := w.node.store.Zxid() + 1; moved.Offset.Zxid != want {
+			t.Errorf("a zxid in the future gives the offset %d, want %d", moved.Offset.Zxid, want)
+		}
+		p.drains("gap")
 		p.manage(sdk.SubscriptionCommand{Do: sdk.RemoveSubscription, ID: id})
 		p.drains("gap first a b c")
 	})
