@@ -126,7 +126,7 @@ type Host interface {
 
 	// ManageSubscriptions lists the subscriptions that a subscriber may manage, or changes a subscription and returns it. An
 	// account manages its own, the owner of a space those of its service accounts, and an administrator all. The error wraps
-	// CodeNoNode for a subscription that is missing or belongs to somebody else.
+	// CodeNoNode for a subscription that is missing or belongs to another account.
 	ManageSubscriptions(ctx context.Context, by Subscriber, command SubscriptionCommand) ([]Subscription, error)
 
 	// The streams of accounts.

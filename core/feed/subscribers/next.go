@@ -77,7 +77,7 @@ func (s *Service) Next(ctx context.Context, client Client, request *sdk.Subscrip
 	defer c.leaveTurn()
 	for ctx.Err() == nil {
 		page, err := c.step(ctx)
-		if errors.Is(err, sdk.CodeNoNode) { // somebody has removed the subscription, so the next step creates it
+		if errors.Is(err, sdk.CodeNoNode) { // an operator has removed the subscription, so the next step creates it
 			continue
 		} else if err != nil {
 			return sdk.SubscriptionPage{}, err

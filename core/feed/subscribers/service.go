@@ -72,7 +72,7 @@ type Service struct {
 
 // local holds what this member knows of a subscription beside the state.
 type local struct {
-	changed chan struct{} // is closed at the next change; nil while nobody waits
+	changed chan struct{} // is closed at the next change; nil while no request waits
 	turn    chan struct{} // has a token while a worker of a pool looks for changes
 	linger  time.Time     // until which changes collect for the next page
 	passed  time.Time     // when a record has last moved the offset past changes that the subscriber does not get

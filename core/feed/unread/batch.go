@@ -21,7 +21,7 @@ type Entry struct {
 
 	ShutsOut bool // it is the change of an ACL that keeps the reader out
 	Hidden   bool // the reader does not get it; it is there only because it shuts the reader out
-	Unknown  bool // nobody knows whether the reader may get it, so it has no data and stands for a gap
+	Unknown  bool // its ACL is unknown, so it has no data, and the reader gets a gap in its place
 }
 
 // Size returns how much the entry counts against Config.Bytes.
