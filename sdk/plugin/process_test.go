@@ -67,7 +67,10 @@ func TestNoiseAfterTheHandshakeIsLogged(t *testing.T) {
 	}
 }
 
-func TestHandshakeIsFoundAmidNoise(t *testing.T) {
+// On a real clock, a slow machine would log the long line in two parts.
+func TestHandshakeIsFoundAmidNoise(t *testing.T) { synctest.Test(t, findHandshakeAmidNoise) }
+
+func findHandshakeAmidNoise(t *testing.T) {
 	const line = "1|1|unix|/x|grpc|\n"
 	for _, before := range []string{"", "\n", "a|b|c|d|e\r\n", "step 1", strings.Repeat("n", maxOpening-3)} {
 		text := before + line + "after"
