@@ -129,6 +129,9 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 		} else if f.settings.JetStream && report.Zxid != 0 {
 			return m
 		}
+	case m.Resting && !f.activator.expected.isSet(): // the leader is the publisher, and no client wants a message yet
+		m.Publishes = status.Role == sdk.RoleLeader
+		return m
 	case stats.Idle || !m.Publishes:
 		return m
 	}

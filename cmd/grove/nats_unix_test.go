@@ -36,7 +36,7 @@ func TestLookingDoesNotWakeNATS(t *testing.T) {
 	s.metric(`grove_frontend_nats_resting\{plugin="nats"\} 1`)
 	admin := strings.TrimPrefix(s.address("admin"), "http://")
 	for range 2 {
-		s.expect(s.nats("status"), "ready; the shared stream is filled at its first use")
+		s.expect(s.nats("status"), "n1 +true .* ready; the shared stream is filled at its first use")
 		doctor, _ := s.command("doctor", "--server", s.address("ZooKeeper clients"), "--admin", admin).Output() // other checks may warn
 		s.expect(string(doctor), "ok +nats +NATS is ready")
 	}
