@@ -3,6 +3,7 @@ package unread
 import (
 	"hash/maphash"
 	"log/slog"
+	"runtime"
 	"sync"
 	"time"
 
@@ -37,7 +38,8 @@ type Config struct {
 type Keeper struct {
 	cfg    Config
 	folder *blockfiles.Folder
-	seed   maphash.Seed // for block.shown
+	seed   maphash.Seed  // for block.shown
+	turns  chan struct{} // has a token for each reader that searches the change log; see viewInTurn
 
 	mu       sync.Mutex         // guards all below, and the caches of the blocks
 	backlogs map[string]backlog // by the digest of their selection
@@ -53,7 +55,10 @@ func New(cfg Config) *Keeper {
 		Name: Folder, Subject: "the store of unread changes",
 		Damage: "a file of unread changes is damaged: the member fetches them from the other members, or the subscriber gets a gap",
 	})
-	return &Keeper{cfg: cfg, folder: folder, seed: maphash.MakeSeed(), backlogs: map[string]backlog{}, suspects: map[*block]bool{}}
+	return &Keeper{
+		cfg: cfg, folder: folder, seed: maphash.MakeSeed(), turns: make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1)),
+		backlogs: map[string]backlog{}, suspects: map[*block]bool{},
+	}
 }
 
 // Limit returns Config.Bytes.

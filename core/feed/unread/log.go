@@ -2,6 +2,7 @@ package unread
 
 import (
 	"context"
+	"runtime"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/feed/changelog"
@@ -41,7 +42,7 @@ func (k *Keeper) stepInLog(ctx context.Context, c *collector, buffer []sdk.Trans
 		return after >= files.Floor(s) && !k.lacksClosings(s, after) && s.Subscriptions.History() == c.query.Selection.History
 	}
 	var place changelog.Place
-	k.cfg.Store.View(func(s *fsm.State) {
+	k.viewInTurn(func(s *fsm.State) {
 		if after < max(s.Feed.RetainedFloor(), s.AppliedAfter()) { // a snapshot has no ACLs
 			place = files.FindBelow(s.Feed, after, c.query.Selection.Paths)
 		}
@@ -63,13 +64,22 @@ func (k *Keeper) stepInLog(ctx context.Context, c *collector, buffer []sdk.Trans
 		return nil, err
 	}
 	err = ErrAgain
-	k.cfg.Store.View(func(s *fsm.State) {
+	k.viewInTurn(func(s *fsm.State) {
 		if page != nil && isReadable(s) && files.Current(place) {
 			err = nil
 			c.collect(s, buffer[:page.After(after, buffer)], page.ACL)
 		}
 	})
 	return page, err
+}
+
+// viewInTurn reads the state on at most half of the CPUs. Otherwise thousands of subscribers that search the change log at
+// once would delay Raft's heartbeats until the cluster loses its leader.
+func (k *Keeper) viewInTurn(read func(*fsm.State)) {
+	k.turns <- struct{}{}
+	defer func() { <-k.turns }()
+	k.cfg.Store.View(read)
+	runtime.Gosched() // or the next reader would inherit this reader's time slice
 }
 
 // collect adds the changes of some transactions that are in the selection. The caller holds the state.
