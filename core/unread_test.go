@@ -91,6 +91,27 @@ func TestStoppedSubscriberKeepsItsChangesBeyondTheChangeLog(t *testing.T) {
 	})
 }
 
+// The member skips the blocks of the files that have only the busy node, although its memory still has those changes.
+func TestNewSubscribersFindTheirChangesInALongChangeLog(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeamsOn(t, Config{ID: "n1", Dir: t.TempDir(), Feed: feed.Default(), FeedDiskBytes: 64 << 20})
+		w.root.must(create("/apps/red/tea", "first"))
+		w.root.must(create("/apps/blue/busy", ""))
+		for _, value := range []string{"a", "b", "c"} {
+			for range 3000 {
+				w.root.must(set("/apps/blue/busy", "x"))
+			}
+			time.Sleep(10 * time.Second)
+			w.setTea(value)
+		}
+		for _, name := range []string{"reads", "skips"} {
+			p := newProcess(t, w.node, w.login("ruby"), "/apps/red/tea")
+			p.request.Name = name
+			p.drains("gap first a b c")
+		}
+	})
+}
+
 func TestACLsOfAnotherTeamPushNoChangeOut(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		cfg := withShortChangeLog(t)

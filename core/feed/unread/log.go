@@ -13,6 +13,9 @@ import (
 const (
 	transactionsAtOnce = 256 // that a reader looks at while it holds the state
 	maxSteps           = 256 // of these in one read, so that a long search returns its progress
+
+	// farBehind is the distance in zxids from which a reader prefers the files to memory, because it can skip their blocks.
+	farBehind = 8192
 )
 
 // readLog reads from the change log.
@@ -43,7 +46,8 @@ func (k *Keeper) stepInLog(ctx context.Context, c *collector, buffer []sdk.Trans
 	}
 	var place changelog.Place
 	k.viewInTurn(func(s *fsm.State) {
-		if after < max(s.Feed.RetainedFloor(), s.AppliedAfter()) { // a snapshot has no ACLs
+		isFar := min(c.query.Until.Zxid, s.Feed.Last())-after > farBehind
+		if isFar || after < max(s.Feed.RetainedFloor(), s.AppliedAfter()) { // a snapshot has no ACLs
 			place = files.FindBelow(s.Feed, after, c.query.Selection.Paths)
 		}
 		switch {
