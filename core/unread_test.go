@@ -91,7 +91,7 @@ func TestStoppedSubscriberKeepsItsChangesBeyondTheChangeLog(t *testing.T) {
 	})
 }
 
-// The member skips the blocks of the files that have only the busy node, although its memory still has those changes.
+// A subscriber that is far behind reads the files instead of memory. The test checks its changes, and not the cost.
 func TestNewSubscribersFindTheirChangesInALongChangeLog(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := openTeamsOn(t, Config{ID: "n1", Dir: t.TempDir(), Feed: feed.Default(), FeedDiskBytes: 64 << 20})

@@ -21,7 +21,7 @@ import (
 
 // While the shared stream rests, one member publishes directly to the plain subscribers without an account, because their
 // subscriptions and queue groups span the members. That is Grove's leader, or another member if the leader cannot. A roll
-// call confirms that no other member publishes. While nobody subscribes, only a change of the routes causes a call.
+// call confirms that no other member publishes. Without subscribers, only a change of the routes causes a call.
 //
 // The publisher sends the position of each batch ahead of it, on the same routes. So a member whose subscribers have heard a
 // change knows that, and says so in each roll call. The next publisher continues there, with or without the stream.

@@ -2,7 +2,7 @@
 // the Grove server has the subscriptions and all their rules; see [sdk.Host.NextChanges].
 //
 // A request can wait for half a minute, and its process may end meanwhile. So each reply with changes has a reply subject
-// of its own. NATS sends the status 503 there if nobody hears the reply, and the server then frees the changes at once.
+// of its own. NATS sends the status 503 there if no client gets the reply, and the server then frees the changes at once.
 //
 // # Goroutines
 //

@@ -17,7 +17,7 @@ import (
 
 const (
 	maxRequest = 512 << 10 // bytes
-	gapKind    = "gap"     // also the ID of a gap that stands for no single change
+	gapKind    = "gap"     // also the ID of a gap that replaces no single change
 
 	changeReserve = 256  // bytes of a change in JSON, without its path and data
 	pageReserve   = 1024 // bytes of a reply without its changes

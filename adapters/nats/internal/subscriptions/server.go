@@ -152,7 +152,7 @@ func (h *handler) answer(memory budget.Reserver, request sdk.SubscriptionRequest
 	return reply
 }
 
-// receiveStatus takes the status with which NATS says that nobody has heard a reply.
+// receiveStatus takes the status with which NATS says that no client has got a reply.
 func (h *handler) receiveStatus(m *nats.Msg) {
 	if m.Header.Get("Status") == "503" {
 		_ = h.begin(m, func() { h.giveBack(strings.TrimPrefix(m.Subject, h.inbox)) }) // or the changes come again after a timeout
