@@ -15,6 +15,9 @@ import (
 //
 // Followers campaign at most a quarter of a heartbeat timeout apart, and the pause has a quarter for each voter of a
 // majority. So the candidate that completes a majority wins first, if it can. Raft then ignores the second reply.
+//
+// Raft also grants a pre-vote for its present term. A voter that has begun that term during the pause, on a slow disk, would
+// thus start a second candidate, and the two would split the votes. So the second request names the term before.
 func (t *Transport) RequestPreVote(
 	id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
@@ -28,7 +31,9 @@ func (t *Transport) RequestPreVote(
 		return nil
 	}
 	*resp = raft.RequestPreVoteResponse{}
-	return t.sendPreVote(id, to, req, resp)
+	again := *req
+	again.Term--
+	return t.sendPreVote(id, to, &again, resp)
 }
 
 // sendPreVote asks for a pre-vote, unless this node must not lead.
