@@ -244,7 +244,9 @@ type aclFinder = func(zxid int64, index int) []sdk.ACL
 // pass applies the reader's rights and the marks of privacy to transactions, and moves the reader behind those that it may
 // have. It returns their number. The caller holds the state.
 func (r *feedReader) pass(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) (count int, err error) {
-	got = limitChanges(got)
+	if got, err = feed.BeforeOmitted(limitChanges(got)); err != nil {
+		return 0, err
+	}
 	for i := 0; r.inspect != nil && i < len(got); i++ {
 		if err := r.inspect(s, got[i], aclOf); err != nil {
 			return 0, err

@@ -160,7 +160,7 @@ func (n machine) Notify(notice fsm.Notice) error {
 	case fsm.ValuesChanged:
 		n.revisions.Record(state, notice.Effects)
 		n.keys.waits.Record(notice.Effects)
-	case fsm.FeedRestarted:
+	case fsm.EffectsOmitted:
 		n.logger.Warn("a transaction has deleted more nodes than the change log has memory for: its readers get a gap",
 			"zxid", state.Zxid, "nodes", tree.Count(notice.Effects))
 	case fsm.SessionExpired:

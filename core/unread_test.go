@@ -3,6 +3,7 @@ package core
 import (
 	"bytes"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/feed/unread"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -149,6 +151,77 @@ func TestChangeWithAForgottenACLCostsNoEarlierChange(t *testing.T) {
 		w.flood()
 		p.gets("a b")
 		p.gets("gap")
+	})
+}
+
+// deleteMany deletes more nodes in a new subtree than the member has memory to list, together with other operations.
+func (w *teams) deleteMany(root string, others ...sdk.Op) {
+	w.t.Helper()
+	w.root.must(create(root, ""))
+	for i := range 140 {
+		w.root.must(create(fmt.Sprint(root, "/", i, strings.Repeat("n", 32<<10)), "many"))
+		synctest.Wait()
+	}
+	w.node.memory.spare.Store(1)
+	w.root.must(sdk.Op{Kind: sdk.OpMulti, Ops: append(others, sdk.Op{Kind: sdk.OpRemoveRecursive, Path: root, Limit: 1000})})
+	w.node.store.View(func(s *fsm.State) {
+		if last, _ := s.Feed.At(s.Zxid); !feed.IsOmitted(last) {
+			w.t.Fatalf("the change log lists %d changes of the delete", len(last.Changes))
+		}
+	})
+}
+
+func TestLargeDeleteCostsNoOtherUnreadChange(t *testing.T) {
+	for _, source := range []string{"memory", "change log", "backlog"} {
+		simulate(t, func(t *testing.T) {
+			cfg := Config{ID: "n1", Dir: t.TempDir(), Feed: feed.Default(), FeedDiskBytes: 64 << 20, UnreadBytes: 16 << 20}
+			if source == "backlog" {
+				cfg.Feed.Bytes = 8 << 10
+				cfg.FeedDiskBytes = 64 << 10
+			}
+			w := openTeamsOn(t, cfg)
+			w.root.must(create("/apps/red/tea", "first"))
+			red, blue := newProcess(t, w.node, w.login("ruby"), "/"), newProcess(t, w.node, w.login("bill"), "/apps/blue/jobs/x")
+			red.drain()
+			blue.drain()
+			w.setTea("a")
+			w.root.must(create("/apps/blue/jobs", ""))
+			w.root.must(create("/apps/blue/jobs/x", "before"))
+			w.deleteMany("/apps/blue/jobs/many", set("/apps/blue/jobs/x", "omitted"))
+			w.setTea("b")
+			w.root.must(set("/apps/blue/jobs/x", "after"))
+			if source == "backlog" {
+				w.flood()
+			}
+			if source != "memory" {
+				saveSnapshot(t, w.node)
+				w.reopen(cfg)
+				red.node, blue.node = w.node, w.node
+			}
+			red.drains("a b")
+			blue.drains("before gap after")
+		})
+	}
+}
+
+func TestFollowerGetsTheChangesBeforeALargeDeleteAndThenAnError(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeamsOn(t, Config{ID: "n1", Feed: feed.Default()})
+		reader, err := w.node.follow(nil, sdk.Following{From: w.node.store.Zxid(), Paths: []string{"/apps/red/tea"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer reader.Close()
+		w.root.must(create("/apps/red/tea", "first"))
+		w.deleteMany("/apps/red/many")
+		batch := make([]sdk.Transaction, 256)
+		if count, err := reader.Next(within(t), batch); err != nil || count != 2 || string(batch[0].Changes[0].Data) != "first" {
+			t.Fatalf("the follower gets %d transactions, and %v", count, err)
+		}
+		_, err = reader.Next(within(t), batch)
+		if compacted, ok := errors.AsType[*sdk.CompactedError](err); !ok || compacted.Floor != w.node.store.Zxid() {
+			t.Errorf("at the delete, the follower gets %v", err)
+		}
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/replica/question"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -313,8 +314,17 @@ func TestOtherNodesKnowWhatWasRead(t *testing.T) {
 }
 
 func TestAWatcherLearnsOfADeleteThatTheChangeLogHasDropped(t *testing.T) {
+	returnAfterLargeDelete(t, feed.Limits{Bytes: 1})
+}
+
+func TestAWatcherGetsTheChangesBeforeALargeDelete(t *testing.T) {
+	returnAfterLargeDelete(t, feed.Default())
+}
+
+// returnAfterLargeDelete checks the events of a watcher that has missed some writes and a delete of too many nodes.
+func returnAfterLargeDelete(t *testing.T, limits feed.Limits) {
 	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1", Memory: roomFor(2 << 20)})
+		n := openNode(t, Config{ID: "n1", Memory: roomFor(2 << 20), Feed: limits})
 		c, folder := openKeys(t, n), "/jobs/"+strings.Repeat("p", 32<<10)
 		crowd := "/crowd" + strings.Repeat("p", 8<<10) // with long paths, few nodes pass the limits
 		for _, path := range []string{"/app", "/app/set", "/quiet", crowd} {
@@ -330,6 +340,7 @@ func TestAWatcherLearnsOfADeleteThatTheChangeLogHasDropped(t *testing.T) {
 		hidden.ACL = []sdk.ACL{{Perms: sdk.PermWrite, Identity: sdk.Anyone}}
 		c.must(hidden)
 		deleted := c.must(sdk.Op{Kind: sdk.OpDeleteTree, Path: "/etcd" + folder + "/00007"}).Zxid
+		c.must(create("/unwatched", ""))
 
 		c = c.comeBack(n)
 		c.must(sdk.Op{Kind: sdk.OpSetWatches2, Watches: &sdk.Watches{
@@ -344,6 +355,14 @@ func TestAWatcherLearnsOfADeleteThatTheChangeLogHasDropped(t *testing.T) {
 			{Kind: sdk.EventDataChanged, Path: crowd, Zxid: deleted},
 			{Kind: sdk.EventDataChanged, Path: "/app/set", Zxid: deleted},
 			{Kind: sdk.EventDataChanged, Path: "/etcd" + folder, Zxid: deleted},
+		}
+		if limits == feed.Default() {
+			want = []sdk.Event{
+				{Kind: sdk.EventDataChanged, Path: "/app/set", Zxid: seen + 1},
+				{Kind: sdk.EventDataChanged, Path: crowd + "/7", Zxid: seen + 2},
+				{Kind: sdk.EventCreated, Path: "/new", Zxid: seen + 3},
+				want[0], want[1], want[3], want[5],
+			}
 		}
 		if !slices.Equal(c.events, want) {
 			t.Errorf("the watcher gets %.600s", strings.ReplaceAll(fmt.Sprint(c.events), "pp", ""))

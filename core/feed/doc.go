@@ -9,7 +9,8 @@
 // *sdk.CompactedError. The same happens when a slow reader has not read a transaction before it was dropped. So no change
 // is missing without an error.
 //
-// A delete of more nodes than a server has memory to list does not enter its window, which then begins after it; see [Room].
+// A delete of more nodes than a server has memory to list enters its window as a note, at which readers get the same
+// error; see [Omitted]. Below feature level 9 the window begins after that delete.
 //
 // A window also knows where the zxids of the cluster continue at a higher number, the epochs. A reader that asks for
 // changes after a zxid that was left out there has read it from a history that was replaced, and gets the same error.
@@ -42,7 +43,7 @@
 //	16   8  session, 0 for the server itself
 //	24   4  number of changes that follow
 //	change
-//	 0   1  kind: 1 created, 2 changed, 3 deleted, 4 acl; in version 2 plus 128 if the change is private
+//	 0   1  kind: 1 created, 2 changed, 3 deleted, 4 acl, 5 omitted; in version 2 plus 128 if the change is private
 //	 1   4  version
 //	 5   8  owner
 //	13   4  length of the path, p

@@ -145,7 +145,7 @@ func (d *decoder) change() sdk.Change {
 	switch {
 	case d.err != nil:
 		return c
-	case c.Kind.String() == "":
+	case c.Kind.String() == "" && c.Kind != Omitted:
 		d.corrupt("a change has the unknown kind %d", c.Kind)
 	case path < 0:
 		d.corrupt("a path has length %d", path)

@@ -86,13 +86,14 @@ func (w *Window) dropOldest() (held int64) {
 
 // After fills dst with the transactions after zxid, oldest first, and returns how many; 0 when nothing is newer.
 // When some of them are no longer kept, because zxid lies below the floor, or when zxid belongs to a history that was
-// replaced, it gives none and a *sdk.CompactedError. What it gives is shared and must not be changed. It stays valid when it
-// is trimmed.
+// replaced, it gives none and a *sdk.CompactedError. It also stops as [BeforeOmitted] does. What it gives is shared and must
+// not be changed. It stays valid when it is trimmed.
 func (w *Window) After(zxid int64, dst []sdk.Transaction) (int, error) {
 	if err := w.check(zxid); err != nil {
 		return 0, err
 	}
-	return w.kept.copyTo(dst, w.indexAfter(zxid)), nil
+	listed, err := BeforeOmitted(dst[:w.kept.copyTo(dst, w.indexAfter(zxid))])
+	return len(listed), err
 }
 
 // At returns the transaction with a zxid, if the window has it.

@@ -31,7 +31,7 @@
 //	36   4  fingerprint of its own last transaction
 //	40   4  number of transactions
 //	44   4  number of changes
-//	48   1  the kinds of its changes: bit 1 created, 2 changed, 3 deleted, 4 acl
+//	48   1  the kinds of its changes: bit 1 created, 2 changed, 3 deleted, 4 acl, 5 omitted
 //	49   4  length of the content, n
 //	53   4  CRC-32C of the content
 //	57   4  CRC-32C of the 57 bytes before

@@ -33,7 +33,7 @@ func (l *Log) Find(w *feed.Window, zxid int64, kinds []sdk.ChangeKind) Place {
 	if !l.leadsInto(w) || len(blocks) == 0 || zxid < blocks[0].after.zxid {
 		return Place{}
 	}
-	var wanted uint8
+	wanted := uint8(1 << feed.Omitted)
 	for _, kind := range kinds {
 		wanted |= 1 << kind
 	}

@@ -19,7 +19,7 @@ var prefixSeed = maphash.MakeSeed()
 // pathSummary has hashes of the starts of a block's paths, so that the reader of a quiet subtree skips the block. For
 // /shop/tea/price and a depth of 2, those are /shop and /shop/tea. It is only in memory.
 type pathSummary struct {
-	depth    int      // 0: the block has too many prefixes
+	depth    int      // 0: the block has too many prefixes, or unknown paths
 	prefixes []uint32 // sorted
 }
 
@@ -43,6 +43,9 @@ func summarize(page *Page) *pathSummary {
 	summary, hashes := new(pathSummary), map[uint32]bool{}
 	for depth := 1; depth <= summaryDepth; depth++ {
 		for _, t := range page.transactions {
+			if feed.IsOmitted(t) { // any path below its root may have changed
+				return summary
+			}
 			for i := range t.Changes {
 				hashes[prefixHash(t.Changes[i].Path, depth)] = true
 				if len(hashes) > maxPrefixes {

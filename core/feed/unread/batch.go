@@ -1,6 +1,7 @@
 package unread
 
 import (
+	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/state/subscriptions"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -21,11 +22,19 @@ type Entry struct {
 
 	ShutsOut bool // it is the change of an ACL that keeps the reader out
 	Hidden   bool // the reader does not get it; it is there only because it shuts the reader out
-	Unknown  bool // its ACL is unknown, so it has no data, and the reader gets a gap in its place
+	Unknown  bool // its ACL is unknown or its kind is feed.Omitted, so it has no data, and the reader gets a gap in its place
 }
 
 // Size returns how much the entry counts against Config.Bytes.
 func (e *Entry) Size() int { return entryOverhead + len(e.Path) + len(e.Data) }
+
+// end returns the position after the entry. An omitted transaction is one entry.
+func (e *Entry) end() sdk.Position {
+	if e.Kind == feed.Omitted {
+		return sdk.PositionAfter(e.At.Zxid)
+	}
+	return sdk.Position{Zxid: e.At.Zxid, Index: e.At.Index + 1}
+}
 
 // Query asks for the changes of a selection in a range.
 type Query struct {

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/feed/changelog"
 	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/sdk"
@@ -90,6 +91,13 @@ func (k *Keeper) viewInTurn(read func(*fsm.State)) {
 func (c *collector) collect(s *fsm.State, transactions []sdk.Transaction, aclOf func(zxid int64, index int) []sdk.ACL) {
 	p, roots := permissionsOf(s, c.query.Selection), c.query.Selection.Paths
 	for _, t := range transactions {
+		if feed.IsOmitted(t) {
+			c.collectOmitted(&p, t)
+			if c.done() {
+				return
+			}
+			continue
+		}
 		first := 0
 		if t.Zxid == c.To.Zxid {
 			first = max(c.To.Index, 0)
@@ -116,6 +124,19 @@ func (c *collector) collect(s *fsm.State, transactions []sdk.Transaction, aclOf 
 				return
 			}
 		}
+		c.To = earlier(sdk.PositionAfter(t.Zxid), c.query.Until)
+	}
+}
+
+// collectOmitted adds a gap if a transaction without its list of changes may have had a change for the reader. Another
+// member may have the list, so the reader can be in the middle of the transaction.
+func (c *collector) collectOmitted(p *permissions, t sdk.Transaction) {
+	at, root, paths := later(sdk.Position{Zxid: t.Zxid}, c.To), t.Changes[0].Path, c.query.Selection.Paths
+	overlaps := within(root, paths) || slices.ContainsFunc(paths, func(path string) bool { return sdk.Below(path, root) })
+	if overlaps && at.Before(c.query.Until) && p.mayReadBelow(root, t.Zxid) {
+		c.add(&Entry{At: at, Time: t.Time, Kind: feed.Omitted, Path: root, Unknown: true})
+	}
+	if !c.full {
 		c.To = earlier(sdk.PositionAfter(t.Zxid), c.query.Until)
 	}
 }

@@ -48,6 +48,18 @@ func (p *permissions) shows(e *Entry, since int64, shutOut bool) (shown, known b
 	return visibility == fsm.Shown || visibility == fsm.ShownWithoutPrevious, visibility != fsm.Unknown
 }
 
+// mayReadBelow reports whether the reader might get a change with a zxid in a subtree.
+func (p *permissions) mayReadBelow(root string, zxid int64) bool {
+	if !p.state.InSpace(root, zxid) {
+		return true
+	}
+	if p.table == nil {
+		return false
+	}
+	most, _ := p.table.Rights(p.who, root)
+	return most&sdk.PermRead != 0 || p.table.LeadsTo(p.who, root)
+}
+
 // shutsOut reports whether an entry is the change of an ACL that keeps the reader out, whatever its roles allow now.
 func (p *permissions) shutsOut(e *Entry) bool {
 	if e.Kind != sdk.ACLChanged || !e.Private {

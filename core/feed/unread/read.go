@@ -19,8 +19,7 @@ func (k *Keeper) Read(ctx context.Context, q Query) (Batch, error) {
 	batch.Entries = slices.DeleteFunc(batch.Entries, func(e Entry) bool { return e.Hidden })
 	switch i := slices.IndexFunc(batch.Entries, func(e Entry) bool { return e.Unknown }); {
 	case i == 0:
-		at := batch.Entries[0].At
-		batch = Batch{To: sdk.Position{Zxid: at.Zxid, Index: at.Index + 1}, Lost: true}
+		batch = Batch{To: earlier(batch.Entries[0].end(), q.Until), Lost: true}
 	case i > 0:
 		batch = Batch{Entries: batch.Entries[:i], To: batch.Entries[i].At}
 	}
@@ -106,7 +105,7 @@ func (k *Keeper) recheck(ctx context.Context, q *Query, batch Batch, since int64
 			return
 		}
 		p := permissionsOf(s, q.Selection)
-		first := sort.Search(len(batch.Entries), func(i int) bool { return !batch.Entries[i].At.Before(q.From) })
+		first := sort.Search(len(batch.Entries), func(i int) bool { return q.From.Before(batch.Entries[i].end()) })
 		for _, e := range batch.Entries[first:] {
 			if !e.At.Before(q.Until) {
 				break

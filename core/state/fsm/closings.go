@@ -144,7 +144,7 @@ func (s *State) resetClosings() {
 		s.closings.earlier.AddFrom(some[:count], unknown, s.Feed.Last(), s.Feed.Floor())
 		for _, t := range some[:count] {
 			for i := range t.Changes {
-				s.noteDeletedKey(&t.Changes[i], t.Zxid, nil)
+				s.noteDeletedKey(&t.Changes[i], t.Zxid, nil, s.Feed.Floor())
 			}
 		}
 		after = some[count-1].Zxid

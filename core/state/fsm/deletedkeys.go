@@ -10,8 +10,8 @@ import (
 // The earlier revisions of a key outlast its node and that node's ACL. So a member remembers the ACLs of deleted keys.
 
 // noteDeletedKey records a change if it deletes a private node among keys whose ACL differs from the ACL of their root.
-// A nil ACL is unknown. It returns the bytes that the record takes.
-func (s *State) noteDeletedKey(c *sdk.Change, zxid int64, acl []sdk.ACL) (bytes int64) {
+// A nil ACL is unknown. It may forget the records up to floor, and returns the bytes that the new record takes.
+func (s *State) noteDeletedKey(c *sdk.Change, zxid int64, acl []sdk.ACL, floor int64) (bytes int64) {
 	if c.Kind != sdk.Deleted || !c.Private {
 		return 0
 	}
@@ -25,7 +25,7 @@ func (s *State) noteDeletedKey(c *sdk.Change, zxid int64, acl []sdk.ACL) (bytes 
 		if c.Counted != nil && c.Counted.Revision > 0 {
 			revision = c.Counted.Revision
 		}
-		s.closings.deletedKeys.add(c.Path, closing{zxid, acl, revision}, s.Feed.RetainedFloor())
+		s.closings.deletedKeys.add(c.Path, closing{zxid, acl, revision}, floor)
 		bytes += closingBytes(c.Path)
 	}
 	return bytes

@@ -69,7 +69,7 @@ const (
 	KeysWritten                               // the transaction on keys in Record has succeeded
 	LapseApplied                              // the Lapse in Record was applied
 	ClaimApplied                              // the Claim or the Admit in Record was applied
-	FeedRestarted                             // Effects are too many for the feed, which now begins after their transaction
+	EffectsOmitted                            // Effects are too many for the feed, whose readers get a gap in their place
 	SubscribeApplied                          // Record has changed a subscription, or was refused
 	SubscriptionChanged                       // a subscription has changed, has new changes to read, or was removed
 )

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -69,19 +70,41 @@ func (m *Machine) spares(weight int64) bool {
 	return m.SpareMemory == 0 || weight <= max(m.SpareMemory/3, always)
 }
 
+// omit returns what the feed gets instead of effects that are too many. Members below feature level 9 cannot load that note
+// from a snapshot, so the feed then begins after the transaction.
+func (m *Machine) omit(effects []tree.Effect) []sdk.Change {
+	_ = m.server.Notify(Notice{Kind: EffectsOmitted, Effects: effects})
+	if !m.Level.Has(feature.Subscriptions) {
+		m.Feed.Forget(m.Zxid)
+		return nil
+	}
+	root := ""
+	for e := range tree.All(effects) {
+		if feed.Skip(e.Path) {
+			continue
+		}
+		root = cmp.Or(root, e.Path)
+		for !sdk.Below(e.Path, root) {
+			root, _ = sdk.SplitPath(root)
+		}
+	}
+	return []sdk.Change{{Kind: feed.Omitted, Path: cmp.Or(root, "/")}}
+}
+
 // broadcast reports the effects of a transaction to the clients, appends them to the feed, and clears them.
 func (m *Machine) broadcast(time, session int64, known details, effects []tree.Effect) {
 	count, fits := m.roomFor(effects)
-	if !fits {
-		m.Feed.Forget(m.Zxid)
-		_ = m.server.Notify(Notice{Kind: FeedRestarted, Effects: effects})
-	}
 	changes := slices.Grow(make([]sdk.Change, 0, 1), count) // a single change stays on the stack
+	floor := m.Feed.RetainedFloor()
+	if !fits {
+		changes = m.omit(effects)
+		floor = m.Zxid
+	}
 	rulesChanged, modulesChanged, counted := false, false, false
 	held := int64(0) // the bytes that the state keeps for as long as the feed has the transaction
 	for e := range tree.All(effects) {
 		e.Private = IsPrivate(e.ACL)
-		held += m.noteDeletedKey(&e.Change, m.Zxid, e.ACL)
+		noted := m.noteDeletedKey(&e.Change, m.Zxid, e.ACL, floor)
 		m.forgetLease(e)
 		m.clients.Changed(e)
 		skipped := feed.Skip(e.Path)
@@ -89,6 +112,7 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 			m.Subscriptions.Changed(e.Path, m.Zxid, m.Accounts)
 		}
 		if fits && !skipped {
+			held += noted
 			if e.Private {
 				held += m.noteReaders(e, len(changes))
 			}

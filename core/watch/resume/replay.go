@@ -2,6 +2,7 @@ package resume
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/session"
@@ -106,21 +107,30 @@ func (r *Replay) Deliver(state *fsm.State, send func(*sdk.Event)) {
 // continues with the oldest that are left.
 func (r *Replay) nextBatch(state *fsm.State) []sdk.Transaction {
 	if floor := state.Feed.Floor(); r.since < floor {
-		r.lost.add("/")
-		dropped := gap{tree: state.Tree, after: r.since, last: floor}
-		r.unchecked = append(r.unchecked, dropped.derive(r.paths.Persistent, r.paths.Recursive)...)
-		r.checkAll(state)
-		r.since = floor
+		r.skipTo(state, floor)
 	}
 	if begin, replaced := state.Feed.Replaced(r.since); replaced {
 		r.lost.add("/")
 		r.since = begin
 	}
-	count, _ := state.Feed.After(r.since, r.batch[:]) // cannot fail, because the feed reaches back to since
+	count, err := state.Feed.After(r.since, r.batch[:])
+	if omitted, ok := errors.AsType[*sdk.CompactedError](err); ok {
+		r.skipTo(state, omitted.Floor)
+		return r.nextBatch(state)
+	}
 	if count > 0 {
 		r.since = r.batch[count-1].Zxid
 	}
 	return r.batch[:count]
+}
+
+// skipTo adds the events of a gap that ends with a zxid.
+func (r *Replay) skipTo(state *fsm.State, last int64) {
+	r.lost.add("/")
+	dropped := gap{tree: state.Tree, after: r.since, last: last}
+	r.unchecked = append(r.unchecked, dropped.derive(r.paths.Persistent, r.paths.Recursive)...)
+	r.checkAll(state)
+	r.since = last
 }
 
 // match adds the events that a transaction causes for the watches.
