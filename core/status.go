@@ -49,7 +49,7 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 		if why := s.Migration.Refusal(); why != nil && status.Serving {
 			status.Serving, status.Why = false, why.Error()
 		}
-		status.Zxid, status.Floor, status.Last = s.Zxid, n.changes.Floor(s), s.Feed.Last()
+		status.Zxid, status.Floor, status.Last = s.Zxid, n.changes.WholeAfter(s), s.Feed.Last()
 		status.InMemory = s.Feed.Floor()
 		status.Members, status.HasAccounts = s.Roster.Members(), s.Accounts.Version() > 0
 		status.Nodes, status.Ephemerals, status.DataSize = s.Tree.Len(), s.Tree.EphemeralCount(), s.Tree.DataSize()

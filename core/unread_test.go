@@ -175,8 +175,10 @@ func TestLargeDeleteCostsNoOtherUnreadChange(t *testing.T) {
 	for _, source := range []string{"memory", "change log", "backlog"} {
 		simulate(t, func(t *testing.T) {
 			cfg := Config{ID: "n1", Dir: t.TempDir(), Feed: feed.Default(), FeedDiskBytes: 64 << 20, UnreadBytes: 16 << 20}
+			if source != "memory" {
+				cfg.Feed.Bytes = 1
+			}
 			if source == "backlog" {
-				cfg.Feed.Bytes = 8 << 10
 				cfg.FeedDiskBytes = 64 << 10
 			}
 			w := openTeamsOn(t, cfg)
@@ -188,6 +190,7 @@ func TestLargeDeleteCostsNoOtherUnreadChange(t *testing.T) {
 			w.root.must(create("/apps/blue/jobs", ""))
 			w.root.must(create("/apps/blue/jobs/x", "before"))
 			w.deleteMany("/apps/blue/jobs/many", set("/apps/blue/jobs/x", "omitted"))
+			deleted := w.node.store.Zxid()
 			w.setTea("b")
 			w.root.must(set("/apps/blue/jobs/x", "after"))
 			if source == "backlog" {
@@ -197,6 +200,9 @@ func TestLargeDeleteCostsNoOtherUnreadChange(t *testing.T) {
 				saveSnapshot(t, w.node)
 				w.reopen(cfg)
 				red.node, blue.node = w.node, w.node
+			}
+			if status, _ := w.node.Status(within(t)); source != "backlog" && status.Floor != deleted {
+				t.Errorf("with the delete in the %s, the status says that the change log is whole after %d, want %d", source, status.Floor, deleted)
 			}
 			red.drains("a b")
 			blue.drains("before gap after")

@@ -23,7 +23,7 @@ type Status struct {
 	Leader   string // id of the leader, "" for none known
 	Term     uint64
 	Zxid     int64 // last applied
-	Floor    int64 // the feed begins after this zxid
+	Floor    int64 // the feed has all changes after this zxid
 	Last     int64 // of the newest transaction in the feed, or the floor
 	InMemory int64 // the feed has the transactions after this zxid in memory, and earlier ones on disk
 	Serving  bool

@@ -10,6 +10,9 @@ const Omitted sdk.ChangeKind = 5
 // IsOmitted reports whether a transaction lacks its list of changes.
 func IsOmitted(t sdk.Transaction) bool { return len(t.Changes) > 0 && t.Changes[0].Kind == Omitted }
 
+// LastOmitted returns the zxid of the newest transaction that the window has got without its list of changes, or 0.
+func (w *Window) LastOmitted() int64 { return w.omitted }
+
 // BeforeOmitted returns the transactions before the first that lacks its list of changes. If that is the first transaction,
 // it returns a *sdk.CompactedError.
 func BeforeOmitted(transactions []sdk.Transaction) ([]sdk.Transaction, error) {

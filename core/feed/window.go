@@ -10,15 +10,16 @@ import (
 
 // Window is the newest transactions, within its limits. It is not safe for concurrent use while Append runs.
 type Window struct {
-	limits Limits
-	kept   ring
-	floor  int64
-	begun  int64   // the floor that Forget has set; it is not saved
-	epochs []epoch // the newest, oldest first
-	marked bool    // it belongs to feature level 2, and is saved with epochs and marks of private changes
-	times  *tree.Calendar
-	bytes  int64 // that the transactions take, as Limits.Bytes measures it
-	total  int64 // the same, of all transactions that were ever appended
+	limits  Limits
+	kept    ring
+	floor   int64
+	begun   int64   // the floor that Forget has set; it is not saved
+	omitted int64   // the zxid of the newest transaction without its list of changes
+	epochs  []epoch // the newest, oldest first
+	marked  bool    // it belongs to feature level 2, and is saved with epochs and marks of private changes
+	times   *tree.Calendar
+	bytes   int64 // that the transactions take, as Limits.Bytes measures it
+	total   int64 // the same, of all transactions that were ever appended
 
 	counted, maxCounted int64 // the bytes of the transactions in counted subtrees, and their limit or 0
 
@@ -65,6 +66,9 @@ func (w *Window) push(t sdk.Transaction, held int64) {
 	w.total += size + held
 	if isCounted(&t) {
 		w.counted += size
+	}
+	if IsOmitted(t) {
+		w.omitted = t.Zxid
 	}
 	w.kept.push(t)
 	w.kept.head(w.kept.count - 1).total = w.total

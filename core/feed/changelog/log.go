@@ -232,6 +232,22 @@ func (l *Log) Floor(s *fsm.State) int64 {
 	return min(max(floor, s.Horizon()), s.Feed.Floor())
 }
 
+// WholeAfter returns the zxid after which the change log has all changes of all transactions. The caller holds the state.
+func (l *Log) WholeAfter(s *fsm.State) int64 {
+	after := max(l.Floor(s), s.Feed.LastOmitted())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.leadsInto(s.Feed) {
+		return after
+	}
+	for _, b := range slices.Backward(l.index.blocks) {
+		if b.kinds&(1<<feed.Omitted) != 0 { // that transaction ends its block
+			return max(after, b.last.zxid)
+		}
+	}
+	return after
+}
+
 // FactsAfter returns the zxid after which the change log has all changes together with their ACLs, which a snapshot lacks.
 // The caller holds the state.
 func (l *Log) FactsAfter(s *fsm.State) int64 {

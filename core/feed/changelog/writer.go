@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/feed/blockfiles"
 	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/sdk"
@@ -128,7 +129,7 @@ func (w *writer) collect() (era int, due bool) {
 		for i, acls := 0, w.acls; i < count; i++ {
 			acls = e.add(&w.taken[i], acls)
 			full := max(e.head.size, int64(len(e.content))) >= w.blockSize
-			if full || e.last.Zxid == boundary || w.spansLong(e.began, e.last.Time) {
+			if full || feed.IsOmitted(e.last) || e.last.Zxid == boundary || w.spansLong(e.began, e.last.Time) {
 				return era, true
 			}
 		}
