@@ -21,9 +21,11 @@ func (f *Frontend) withTakeover(b *broker, next takeover.Next) (_ takeover.Next,
 	c.Subscriber, c.Next = f.publisherLogin.subscriber, next
 	c.Locate = func(context.Context, string) (takeover.Source, error) {
 		if !b.embedded {
-			return takeover.Source{Conn: b.conn, Signer: b.signer}, nil
+			return takeover.Source{Conn: b.conn, Signer: b.signer, OnlyOfLibraries: true}, nil
 		}
-		return f.embeddedSource(0, "")
+		source, err := f.embeddedSource(0, "")
+		source.OnlyOfLibraries = true
+		return source, err
 	}
 	t := takeover.New(c)
 	return t.Next, t.Close

@@ -232,6 +232,17 @@ func TestKeptConsumerIsTakenOverOnlyByItsAccount(t *testing.T) {
 	})
 }
 
+func TestClientWithoutAnAccountLeavesAProgramsOwnConsumerAlone(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openSaving(t, nil)
+		own := createExactly(t, o.connect(""), "GROVE", jetstream.ConsumerConfig{Durable: "worker", FilterSubject: "grove.*.open"})
+		o.writeAll("/open", "1")
+		callerOf(t, o.connect(""), "worker", "/other").gets("gap")
+		time.Sleep(time.Minute)
+		takes(t, own, "created.open=1")
+	})
+}
+
 func TestNameOfAnotherAccountOnTheSharedStreamIsNotTakenOver(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		o := openSaving(t, nil)

@@ -58,8 +58,15 @@ func (c consumer) info(ctx context.Context) (*jetstream.ConsumerInfo, error) {
 		return nil, err
 	case info.Config.Durable == "" || info.Config.DeliverSubject != "" || info.Config.AckPolicy != jetstream.AckExplicitPolicy || info.Config.HeadersOnly:
 		return nil, errUnsuitable
+	case c.OnlyOfLibraries && !isOfLibrary(info):
+		return nil, errUnsuitable
 	}
 	return info, nil
+}
+
+func isOfLibrary(info *jetstream.ConsumerInfo) bool {
+	_, found := info.Config.Metadata[gapKey]
+	return found
 }
 
 var errUnsuitable = fmt.Errorf("%w that a library of Grove can have used", errNoConsumer)

@@ -63,7 +63,7 @@ func (t *Takeover) checkLeftover(name string, l *leftover) error {
 	if err != nil {
 		return err
 	}
-	if _, ofLibrary := now.Config.Metadata[gapKey]; !ofLibrary {
+	if !isOfLibrary(now) {
 		return errNoConsumer
 	}
 	if l.state == nil || !isUnused(l.state, now) {

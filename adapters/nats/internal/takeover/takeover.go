@@ -48,6 +48,10 @@ type Source struct {
 	Conn   *nats.Conn // reaches the stream; nil while no client has needed it
 	Signer message.Signer
 
+	// OnlyOfLibraries leaves the consumers that programs have declared themselves alone. Grove changes a consumer with its own
+	// permissions, and does not know those of a client without an account.
+	OnlyOfLibraries bool
+
 	// Expects reports whether the stream will get the consumer, because the tree has its settings. It may be nil.
 	Expects func(ctx context.Context, name string) (bool, error)
 	// Owns reports whether a consumer is the subscriber's. It is nil if all are.
