@@ -50,12 +50,14 @@ var wholeBugs = []struct {
 		"if BUG && r.login != nil { grown = nil }", fails(teams.Watchers),
 	},
 	{
-		"stream-skips-changes", "adapters/nats/internal/fanout/feed.go", "f.position = dst[n-1].Zxid",
-		"if BUG && dst[0].Zxid%5 == 0 { dst[0].Changes = nil }", fails(teams.Streams),
+		"subscription-skips-changes", "core/feed/unread/log.go", "if !within(change.Path, roots) {",
+		"if BUG && t.Zxid%5 == 0 { continue }", fails(teams.Streams),
 	},
 	{
-		"reconciler-deletes-consumers", "adapters/nats/internal/accountstreams/reconciler.go", "info := stream.CachedInfo()",
-		`if BUG { _ = stream.DeleteConsumer(ctx, "worker") }`, fails(teams.Places),
+		"subscription-loses-its-offset", "core/feed/subscribers/next.go", "c.defined = true",
+		`if BUG && !c.defined && time.Now().UnixMicro()%20 == 0 {
+			_, _ = c.propose(ctx, &subscriptions.Command{ID: v.sub.ID, Seek: &sdk.Position{Zxid: 1}})
+		}`, fails(teams.Places),
 	},
 	{
 		"mirror-splits-a-transaction", "sdk/mirror/host.go", "if len(changes) > 0 {",
