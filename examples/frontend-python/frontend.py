@@ -15,6 +15,7 @@ sys.path.insert(0, os.environ.get("GROVE_PYTHON") or str(pathlib.Path(__file__).
 import grove_frontend as grove  # noqa: E402
 
 LONGEST_WAIT = 60.0  # seconds
+DRAIN_TIME = 2.0  # seconds for the requests in progress when the frontend stops
 LARGEST_BODY = 1 << 20  # bytes
 MOST_REQUESTS = 200  # at once, those that wait included
 BAD_ARGUMENTS = -8  # the code with which a rule refuses a write
@@ -77,6 +78,9 @@ class Web(grove.Frontend):
         self.news.tell(over=True)
         server.shutdown()
         server.server_close()
+        deadline = time.monotonic() + DRAIN_TIME
+        for _ in range(MOST_REQUESTS):  # a request in progress holds a place
+            self.places.acquire(timeout=max(0.0, deadline - time.monotonic()))
         with self.lock:
             if self.session:
                 self.session.end()

@@ -19,7 +19,7 @@ import (
 
 func frontendConformCommand(out *cli.Output) *cobra.Command {
 	var settings, client string
-	var variables []string
+	var variables, seeds []string
 	var entry conform.Entry
 	cmd := &cobra.Command{
 		Use:   "conform COMMAND [ARGS...]",
@@ -33,18 +33,20 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 			"  handshake, ready      start, take its settings, and serve\n" +
 			"  life cycle            close the sessions of clients that have gone, or keep them in a pool\n" +
 			"  order                 answer correctly when the server is slow (needs --client)\n" +
+			"  nodes                 read or write some data for the client, and not only answer 'not found' (needs --client)\n" +
 			"  warnings              report no fault to 'grove doctor', such as a failed callback (a warning)\n" +
 			"  back-pressure         catch up after a pause, without 256 MiB more memory\n" +
 			"  resume, compaction    miss no change after an interruption, also when old changes are gone\n" +
 			"  leader change, crash  serve again after its sessions ended, and after a kill\n" +
-			"  drain                 close everything and exit in time\n" +
+			"  drain                 close everything and exit in time; answer a request in progress (a warning; needs --client)\n" +
 			"  login                 survive a stranger where a login is required; with --client, serve only a user\n" +
 			"  open nodes            let a new node inherit its parent's ACL (a warning; needs --client)\n" +
 			"  addresses             pass the client's address with each login (a warning; needs --client)\n" +
 			"  settings              refuse an unknown setting by name\n\n" +
 			"--client names a shell command that plays a client of the program, and fails if an answer is wrong. It finds\n" +
 			"the address in GROVE_ADDRESS (host:port) and in GROVE_WHERE (as the program says it). It runs many times, also\n" +
-			"several at the same time. It logs in if it finds GROVE_USER and GROVE_PASSWORD.",
+			"several at the same time. It logs in if it finds GROVE_USER and GROVE_PASSWORD.\n\n" +
+			"The server starts empty. For a program that only reads, create the client's nodes with --seed.",
 		Args: cli.RangeArgs(1, math.MaxInt),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			env, err := plugins.ParseEnv(variables)
@@ -53,6 +55,13 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 			}
 			subject := conform.Subject{Path: args[0], Args: args[1:], Env: env, Settings: []byte(settings), Client: shellCommand(client)}
 			subject.Entry = entry
+			for _, text := range seeds {
+				seed, err := conform.ParseSeed(text)
+				if err != nil {
+					return fmt.Errorf("frontend conform: --seed: %w", err)
+				}
+				subject.Seeds = append(subject.Seeds, seed)
+			}
 			if settings != "" && !json.Valid(subject.Settings) {
 				return errors.New("frontend conform: --settings is not JSON")
 			}
@@ -63,6 +72,7 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 	cmd.Flags().StringVar(&settings, "settings", "", "settings of the program, as a `JSON` object")
 	cmd.Flags().StringArrayVar(&variables, "env", nil, "environment variable of the program, as `NAME=VALUE`; may be repeated")
 	cmd.Flags().StringVar(&client, "client", "", "shell `COMMAND` that plays a client of the program")
+	cmd.Flags().StringArrayVar(&seeds, "seed", nil, "node to create before the program starts, as `PATH=DATA`; may be repeated")
 	addEntryFlags(cmd, &entry)
 	return cmd
 }

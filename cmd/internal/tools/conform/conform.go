@@ -19,6 +19,7 @@ type Subject struct {
 	Args     []string
 	Env      []string // more environment variables, each as NAME=VALUE
 	Settings []byte   // a JSON object, nil for none
+	Seeds    []Seed
 	// Client is a command that plays a client and fails when it does not get what it should; nil for none. It finds the
 	// address that the frontend says it serves at in the environment variable GROVE_WHERE, and its host and port in
 	// GROVE_ADDRESS. It must work again and again, and beside others of its kind. It logs in if it finds GROVE_USER and
@@ -67,6 +68,7 @@ var checks = []step{
 	{"ready", true, ready},
 	{"life cycle", false, lifeCycle},
 	{"order", false, order},
+	{"nodes", false, nodes},
 	{"warnings", false, warnings},
 	{"back-pressure", false, pressure},
 	{"resume", false, resume},
@@ -103,8 +105,12 @@ func runChecks(ctx context.Context, subject Subject, checks []step, tell func(Re
 	if err != nil {
 		return false, err
 	}
+	if err := plant(ctx, node, subject.Seeds); err != nil {
+		return false, err
+	}
 	t := newTrial(subject, node)
 	t.witness = newWitness(host, t.safety)
+	t.witness.findings.seeds = subject.Seeds
 	defer t.stop()
 	good, missing := true, ""
 	for _, check := range checks {

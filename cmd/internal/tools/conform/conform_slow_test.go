@@ -24,6 +24,8 @@ var faults = map[string]struct{ check, reason string }{
 	"fails":               {"ready", "cannot listen"},
 	"keeps sessions":      {"life cycle", "sessions are open"},
 	"answers out of turn": {"order", "client"},
+	"finds nothing":       {"nodes", "none of the nodes from --seed"},
+	"drops requests":      {"drain", "without answering a request in progress"},
 	"dies when stopped":   {"back-pressure", "process is gone"},
 	"leaves out":          {"resume", "misses the changes between them"},
 	"stops following":     {"resume", "does not follow the changes again"},
@@ -51,7 +53,7 @@ func TestEveryCheckCanFail(t *testing.T) {
 				want.check = "handshake" // it ended before it was asked whether it is ready
 			}
 			outcome := Failed
-			if want.check == "open nodes" || want.check == "addresses" || want.check == "warnings" {
+			if want.check == "open nodes" || want.check == "addresses" || want.check == "warnings" || fault == "drops requests" {
 				outcome = Warning
 			}
 			if got[want.check].Outcome != outcome || !strings.Contains(got[want.check].Reason, want.reason) {
@@ -111,7 +113,7 @@ func TestAPoolOfSessionsIsNoLeak(t *testing.T) {
 	var last Result
 	list := append(checks[1:3:3], step{"life cycle", false, lifeCycle})
 	// The client waits for its answers, so the program has opened a session when the client ends.
-	subject := Subject{Path: self, Args: []string{"program", "keeps a pool"}, Client: []string{self, "program", "client"}}
+	subject := Subject{Path: self, Args: []string{"program", "keeps a pool"}, Client: []string{self, "program", "client"}, Seeds: seeds}
 	_, err = runChecks(t.Context(), subject, list, func(r Result) { last = r })
 	if err != nil || last.Check != "life cycle" || last.Outcome != OK {
 		t.Errorf("%+v, %v", last, err)
@@ -170,7 +172,7 @@ func check(t *testing.T, fault string) map[string]Result {
 		t.Fatal(err)
 	}
 	subject := Subject{
-		Path: self, Args: []string{"program", fault}, Settings: settings,
+		Path: self, Args: []string{"program", fault}, Settings: settings, Seeds: seeds,
 		Client: []string{self, "program", "client"},
 	}
 	got := map[string]Result{}

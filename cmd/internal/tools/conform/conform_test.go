@@ -70,6 +70,9 @@ func TestMissingProgramIsSaid(t *testing.T) {
 	}
 }
 
+// seeds has the node that the program reads.
+var seeds = []Seed{{"/app/color", []byte("green")}}
+
 // program is a frontend that gives each connection a session, and a number for each byte; beside that it follows all
 // changes.
 func program(fault string) {
@@ -239,7 +242,8 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 	if f.fault == "gives up" && f.over.Load() {
 		return
 	}
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	keepOpen := context.AfterFunc(ctx, func() { conn.Close() })
+	defer keepOpen()
 	var user, password string
 	var who []sdk.Identity
 	address, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
@@ -250,6 +254,9 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 		who, _ = sdk.LogIn(ctx, host, sdk.Credentials{User: user, Secret: password, Address: address})
 	}
 	switch f.fault {
+	case "none": // it finishes with a client that has begun
+		keepOpen()
+		ctx = context.WithoutCancel(ctx)
 	case "shares a login":
 		if who != nil {
 			f.lastLogin.Store(&who)
@@ -280,13 +287,17 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 		_, _ = sdk.DoInheriting(ctx, creator, create)
 		creator.Close()
 	}
-	careless := f.fault == "answers strangers" || f.fault == "serves its copy"
+	careless := f.fault == "answers strangers" || f.fault == "serves its copy" || f.fault == "finds nothing"
+	path := "/app/color"
+	if f.fault == "finds nothing" {
+		path = "/color"
+	}
 	got := make([]sdk.Message, 4)
 	for i := uint64(1); ; i++ {
 		if _, err := conn.Read(make([]byte, 1)); err != nil {
 			return
 		}
-		if err := session.Submit(ctx, i, &sdk.Op{Kind: sdk.OpExists, Path: "/"}); err != nil {
+		if err := session.Submit(ctx, i, &sdk.Op{Kind: sdk.OpGetData, Path: path}); err != nil {
 			return
 		}
 		if f.fault == "answers out of turn" {

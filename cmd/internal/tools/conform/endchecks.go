@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 )
 
@@ -48,7 +49,8 @@ func crash(ctx context.Context, t *trial) error {
 // drainTime is how long a program has to close what it opened before it is ended by force.
 const drainTime = 10 * time.Second
 
-// drain: asked to end, with a client connected, the program closes everything and ends in time.
+// drain: asked to end, with a client connected, the program closes everything and ends in time. It should answer the
+// requests in progress first.
 func drain(ctx context.Context, t *trial) error {
 	if conn, err := t.connect(ctx); err == nil {
 		defer conn.Close()
@@ -57,9 +59,13 @@ func drain(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	began := time.Now()
-	t.stop()
-	switch took := time.Since(began); {
+	var took time.Duration
+	inProgress := t.stopDuringRequest(ctx, sync.OnceFunc(func() {
+		began := time.Now()
+		t.stop()
+		took = time.Since(began)
+	}))
+	switch {
 	case t.said.forced() != "":
 		return errors.New(t.said.forced())
 	case took > drainTime:
@@ -74,5 +80,5 @@ func drain(ctx context.Context, t *trial) error {
 		conn.Close()
 		return errors.New("the program has ended, but its port is still open")
 	}
-	return nil
+	return inProgress
 }

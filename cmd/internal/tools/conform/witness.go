@@ -25,6 +25,9 @@ type witness struct {
 
 	readsAll atomic.Bool // the program has asked for a feed or a snapshot in its own name
 	loggedIn atomic.Bool // a login of the program has succeeded
+
+	findings findings
+	gate     atomic.Pointer[gate] // nil while replies pass at once
 }
 
 func newWitness(host sdk.Host, safety *safety) *witness {
@@ -84,6 +87,7 @@ func (w *witness) SnapshotAs(ctx context.Context, who []sdk.Identity, path strin
 }
 
 func (w *witness) see(snapshot sdk.Snapshot, err error) (sdk.Snapshot, error) {
+	w.findings.note(false)
 	if err != nil {
 		return nil, err
 	}
@@ -99,12 +103,29 @@ type seenSnapshot struct {
 // Next implements sdk.Snapshot.
 func (s seenSnapshot) Next(ctx context.Context, dst []sdk.Change) (int, error) {
 	n, err := s.Snapshot.Next(ctx, dst)
+	s.witness.findings.noteSnapshot(dst[:n])
 	if errors.Is(err, io.EOF) {
 		s.witness.mu.Lock()
 		defer s.witness.mu.Unlock()
 		s.witness.snapshot = max(s.witness.snapshot, s.Zxid())
 	}
 	return n, err
+}
+
+// GetKeys implements sdk.Host.
+func (w *witness) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyRoot, request sdk.KeyRequest) (sdk.KeyStepResult, error) {
+	got, err := w.Faults.GetKeys(ctx, who, root, request)
+	w.findings.note(len(got.Keys) > 0)
+	w.gate.Load().pass(ctx)
+	return got, err
+}
+
+// ReadKeys implements sdk.Host.
+func (w *witness) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
+	got, err := w.Faults.ReadKeys(ctx, root, revision, txn)
+	w.findings.note(hasKeys(got))
+	w.gate.Load().pass(ctx)
+	return got, err
 }
 
 // LogIn implements sdk.Host.
@@ -136,13 +157,20 @@ type seenSession struct {
 // Submit implements sdk.Session.
 func (s seenSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	s.witness.safety.noteOp(op)
+	s.witness.findings.noteOp(op)
 	return s.Session.Submit(ctx, cookie, op)
 }
 
 // Next implements sdk.Session.
 func (s seenSession) Next(ctx context.Context, dst []sdk.Message) (int, error) {
 	n, err := s.Session.Next(ctx, dst)
+	if n > 0 {
+		s.witness.gate.Load().pass(ctx)
+	}
 	for _, m := range dst[:n] {
+		if m.Kind != sdk.OpSASL { // its data is a step of a login
+			s.witness.findings.noteResult(&m.Result)
+		}
 		if m.Kind == sdk.OpAuth && slices.Contains(m.Result.Who, sdk.Identity{Scheme: sdk.SchemeSASL, ID: testUser}) {
 			s.witness.loggedIn.Store(true)
 		}
