@@ -240,7 +240,8 @@ feed:
 #     listen: 127.0.0.1:7000               # the server holds this port open across restarts of the program
 #     tls: false                           # true: that port uses tls.certificate
 #     sha256: ""                           # checksum of the program; the server does not start a file with another one
-# Their sockets lie in TMPDIR. If that is unset or has over 45 bytes (macOS: 41), they lie in /tmp, or without one in data.dir.
+#     trusted: false                       # true: no sandbox, so the program can read the server's data and keys
+# Their sockets lie in TMPDIR. If that is unset or has over 45 bytes (macOS: 41), they lie in /var/tmp (Linux), /tmp or data.dir.
 frontends: []
 
 nats:

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/plugins/confine"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
 	"github.com/grove-coordination/grove/sdk/shared/pemfile"
@@ -30,6 +31,13 @@ type Spec struct {
 
 	// Inherited has variables of this process, each as NAME=VALUE. Env overrides them. The log does not hide their values.
 	Inherited []string
+
+	// Limits returns what Command must not use at this moment. Nil: the process has no sandbox.
+	Limits func() confine.Limits
+	// NeedsSandbox says that Command must not start on a system that cannot enforce all limits.
+	NeedsSandbox bool
+	// Trusted says that the operator has turned the sandbox off. It is only for the status.
+	Trusted bool
 
 	// Listen is the address of a socket that stays open across restarts of Command; "" for none. See [plugin.Listener].
 	Listen string
@@ -73,6 +81,7 @@ func (s Spec) limit(server sdk.Host) *limited {
 // same reports whether two specs describe the same plugin. It cannot tell two functions apart.
 func (s Spec) same(other Spec) bool {
 	s.Builtin, other.Builtin = nil, nil
+	s.Limits, other.Limits = nil, nil
 	return reflect.DeepEqual(s, other)
 }
 
@@ -112,7 +121,7 @@ func (s Spec) frontend(log *slog.Logger, port *port) (sdk.Frontend, error) {
 	}
 	command := plugin.Command{
 		Name: s.Name, Path: s.Command, Args: s.Args, Settings: s.Settings, SHA256: pin, Log: log, Folder: s.Folder,
-		Env: slices.Concat(s.Inherited, s.Env),
+		Env: slices.Concat(s.Inherited, s.Env), Sandbox: s.sandbox(),
 	}
 	if s.Listen != "" {
 		command.Socket = func() (*os.File, error) { return port.open(s.Listen) }

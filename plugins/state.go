@@ -27,6 +27,9 @@ type State struct {
 	// two crashes, until a run has lasted a minute.
 	CrashLoop bool `json:"crash_loop,omitempty"`
 
+	Trusted    bool   `json:"trusted,omitempty"`    // its entry turns the sandbox off
+	Unconfined string `json:"unconfined,omitempty"` // why it runs without a complete sandbox, although it is not trusted
+
 	Usage *plugin.Usage `json:"usage,omitempty"` // nil for a frontend that does not count
 }
 
@@ -44,6 +47,7 @@ func (p *supervised) state() State {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	state := State{Name: p.spec.Name, Restarts: max(p.starts-1, 0), CrashLoop: p.loops()}
+	state.Trusted, state.Unconfined = p.spec.Trusted, p.spec.unconfined()
 	if p.last != nil {
 		state.LastError = p.last.Error()
 	}

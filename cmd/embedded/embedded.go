@@ -78,7 +78,7 @@ func Start(ctx context.Context, c Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	options := server.Options{Log: c.Log, Version: version.Name, Reload: load}
+	options := server.Options{Log: c.Log, Version: version.Name, Reload: load, ConfigFile: c.File}
 	for _, f := range c.Frontends {
 		options.Frontends = append(options.Frontends, server.OwnFrontend(f))
 	}

@@ -549,16 +549,17 @@ func TestHangupWaitsForAReloadOfTheFrontends(t *testing.T) {
 	s.write("koanf.yaml", withPasswords("first"))
 	s.start("--nats.enabled=false")
 	s.await(0, "Ctrl-C")
-	s.write("slow", fmt.Sprintf("#!/bin/sh\ncd '%s'\n: >begun\nwhile [ ! -e go-on ]; do sleep 0.05; done\nexec grove-writing\n", s.dir))
+	s.must(os.Mkdir(s.path("w"), 0o700))
+	s.write("slow", "#!/bin/sh\n: >w/begun\nwhile [ ! -e w/go-on ]; do sleep 0.05; done\nexec grove-writing\n")
 	s.write("koanf.yaml", withPasswords("second")+"frontends: [{name: w, command: /bin/sh, args: ['"+s.path("slow")+"'], config: {path: /w}}]")
 	frontends := s.command("--server", s.address("ZooKeeper clients"), "--auth", "admin:first", "--timeout", "2m", "frontend", "reload")
 	var out strings.Builder
 	frontends.Stdout, frontends.Stderr = &out, &out
 	s.must(frontends.Start())
-	s.until("the new frontend", func() bool { _, err := os.Stat(s.path("begun")); return err == nil })
+	s.until("the new frontend", func() bool { _, err := os.Stat(s.path("w/begun")); return err == nil })
 	s.must(s.cmd.Process.Signal(syscall.SIGHUP))
 	s.metric("grove_config_last_reload_successful") // gives a reload that does not wait the time to fail
-	s.write("go-on", "")
+	s.write("w/go-on", "")
 	if err := frontends.Wait(); err != nil {
 		t.Errorf("%v: %s", err, &out)
 	}

@@ -55,7 +55,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			}
 			build := version.OfBinary()
 			options := server.Options{
-				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.Time, Reload: load, Hangups: hangups,
+				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.Time, Reload: load, Hangups: hangups, ConfigFile: file,
 				ReloadSocket: reloadsocket.Path(os.Getpid()), ReadySocket: reloadsocket.ReadyPath(), OwnsProcess: out.Stderr == os.Stderr,
 			}
 			if !isShared {

@@ -141,7 +141,7 @@ rulesJob: {image: "", env: [], volumes: [], volumeMounts: []}
 #   command  the absolute path of a static binary that all users can read. An init container copies this file alone
 #   port     optional, from 1024. The member opens the port, and the services get it
 #   tls      true serves the members' certificate, for a frontend in Go. secure turns it on
-#   args, config, env, grant and sha256 are as in 'grove manual frontend-reference'
+#   args, config, env, grant, sha256 and trusted are as in 'grove manual frontend-reference'
 # A frontend shares the member's memory limit. If it needs an interpreter or libraries, add them to Grove's image, and use
 # config.frontends and service.extraPorts instead. secure adds no TLS to those ports. Example:
 #   - {name: redis, image: registry.example.com/grove-redis:1, command: /redis, port: 6379, grant: ["read:/**", "write:/**"]}

@@ -39,6 +39,9 @@ type Command struct {
 	Log      *slog.Logger // nil for the default
 	Folder   string       // for the socket, if the system has no folder for temporary files; "" for none
 
+	// Sandbox restricts each process; nil for none.
+	Sandbox Sandbox
+
 	// HealthTimeout is how long the process may take to answer a health check; 0 means 2 s. Three failures in a row end it.
 	HealthTimeout time.Duration
 
@@ -141,7 +144,7 @@ func (c *Client) Serve(ctx context.Context, host sdk.Host) error {
 		c.log.Warn("plugin did not end in order", "error", err)
 		return nil
 	}
-	return fmt.Errorf("plugin %s: %w", c.command.Name, err)
+	return fmt.Errorf("plugin %s: %w", c.command.Name, c.withSandboxRemedy(err))
 }
 
 func (c *Client) serve(ctx context.Context, host sdk.Host) (err error) {
@@ -160,7 +163,14 @@ func (c *Client) serve(ctx context.Context, host sdk.Host) (err error) {
 		return err
 	}
 	c.atConfigure.Store(running.resources())
-	return c.attach(ctx, running, host)
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	go running.process.watchSandbox(ctx, end)
+	err = c.attach(ctx, running, host)
+	if cause := context.Cause(ctx); errors.Is(cause, errOutdated) {
+		return cause
+	}
+	return err
 }
 
 func (c *Client) configure(ctx context.Context, rpc pluginpb.FrontendClient, settings []byte) error {

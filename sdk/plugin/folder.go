@@ -59,12 +59,22 @@ func maxBase() int {
 	return 103 - below
 }
 
-// folderBase returns the parent of the folders.
+// folderBase returns the parent of the folders. A sandbox hides other plugins' folders, so its plugin can create
+// nothing in their parent. So Linux uses /var/tmp instead of /tmp, in which more programs create files.
 func folderBase() string {
-	if base := os.TempDir(); len(base) <= maxBase() {
+	base := os.TempDir()
+	if len(base) > maxBase() {
+		base = "/tmp"
+	}
+	if filepath.Clean(base) != "/tmp" || runtime.GOOS != "linux" {
 		return base
 	}
-	return "/tmp"
+	probe, err := os.MkdirTemp("/var/tmp", folderPrefix)
+	if err != nil {
+		return base
+	}
+	_ = os.Remove(probe) // an empty folder is in nobody's way
+	return "/var/tmp"
 }
 
 // shorter is a folder by its absolute path, or by the path from the working folder if that is shorter: the path of a socket
@@ -86,7 +96,13 @@ func shorter(folder string) string {
 
 // noteGroup lets sweep find the plugin's children if this host is killed.
 func (f *folder) noteGroup(group *children.Group) {
-	_ = os.WriteFile(filepath.Join(f.path, groupName), []byte(group.Mark()), 0o600) // a full disk must not stop the plugin
+	// The plugin runs already, and may have put a link to a file of the host there.
+	file, err := os.OpenFile(filepath.Join(f.path, groupName), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil { // a full disk must not stop the plugin
+		return
+	}
+	defer file.Close()
+	_, _ = file.WriteString(group.Mark())
 }
 
 func (f *folder) remove() error {

@@ -32,6 +32,9 @@ type process struct {
 	stdout *opening
 	stderr *lineLog
 
+	sandbox  Sandbox      // nil for none
+	outdated func() error // of the sandbox, after the start
+
 	killed     chan struct{} // closed by Kill
 	exited     chan struct{} // closed when exit is set
 	stdoutRead chan struct{} // closed by Wait
@@ -55,7 +58,7 @@ func newProcess(command Command, dir *folder, log *slog.Logger) (*process, error
 	}
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir.path, "PYTHONUNBUFFERED=1"}, command.Env...)
 	return &process{
-		cmd: cmd, pin: command.SHA256, dir: dir, stdout: new(opening),
+		cmd: cmd, pin: command.SHA256, dir: dir, stdout: new(opening), sandbox: command.Sandbox,
 		stderr: &lineLog{log: log, stream: "stderr", level: slog.LevelWarn, last: new(lastLine)},
 		killed: make(chan struct{}), exited: make(chan struct{}), stdoutRead: make(chan struct{}), gone: make(chan struct{}),
 	}, nil
@@ -90,8 +93,9 @@ func (p *process) start() error {
 	if err != nil {
 		return errors.Join(err, stdout.Close())
 	}
-	group, err := children.Start(p.cmd)
+	group, err := p.startGroup()
 	if err != nil {
+		closePipes(stdout, stderr, p.cmd.Stdout, p.cmd.Stderr)
 		if why := whyNotExecutable(p.cmd.Path); why != "" {
 			return fmt.Errorf("%w; the file exists, but %s", err, why)
 		}
@@ -102,6 +106,15 @@ func (p *process) start() error {
 	p.stdout = newOpening(stdout, &lineLog{log: p.stderr.log, stream: "stdout", level: slog.LevelInfo})
 	go p.watch(group, stderr)
 	return nil
+}
+
+// closePipes closes the ends of the pipes of a process that has not started. Some may be closed already.
+func closePipes(ends ...any) {
+	for _, end := range ends {
+		if closer, ok := end.(io.Closer); ok {
+			_ = closer.Close()
+		}
+	}
 }
 
 // watch waits for the process to exit, ends its children, and closes gone. Wait cannot do that, because go-plugin calls it

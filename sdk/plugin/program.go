@@ -53,7 +53,7 @@ func (c *Client) CheckSettings(ctx context.Context) error {
 	if err != nil && !errors.Is(err, errNoStart) && (held.mayConflict() || c.runningBuildFails(ctx, launched)) {
 		return conflictError{err}
 	}
-	return err
+	return c.withSandboxRemedy(err)
 }
 
 // try starts, configures and stops a process. launched reports whether the process has completed the handshake.

@@ -92,6 +92,7 @@ func systemFiles() ([]file, error) {
 		{name: "usr/share/licenses/ca-certificates/NOTICE", mode: 0o644, data: []byte(authoritiesNotice)},
 		{name: "usr/share/licenses/grove/", mode: 0o755},
 		{name: "var/", mode: 0o755},
+		{name: "var/tmp/", mode: 0o1777},
 		{name: "var/lib/", mode: 0o755},
 		{name: dataDir[1:] + "/", mode: 0o700, owner: userID},
 	}, nil

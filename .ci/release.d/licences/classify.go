@@ -19,8 +19,16 @@ var reviewed = []string{
 	"d18f6323b71b0b768bb5e9616e36da390fbd39369a81807cca352de4e4e6aa0b", // go.yaml.in/yaml/v3 lists the files under each licence
 }
 
+// choices has the SHA-256 of files that offer several licences, of which Grove takes an accepted one.
+var choices = map[string]string{
+	"279fa656c62857d42952b86a0789b98669ca1cb4b324a8d9e91397c174af4c14": "BSD-3-Clause", // libcap's psx: or GPL-2.0-only
+}
+
 // classify names the licences in a file. It fails unless all of them are known and accepted.
 func classify(text []byte) (names []string, err error) {
+	if chosen, ok := choices[fmt.Sprintf("%x", sha256.Sum256(text))]; ok {
+		return []string{chosen}, nil
+	}
 	found := licensecheck.Scan(text)
 	if found.Percent < minKnown && !slices.Contains(reviewed, fmt.Sprintf("%x", sha256.Sum256(text))) {
 		return nil, fmt.Errorf("unknown licence: only %.0f%% of the text is that of known ones", found.Percent)

@@ -244,4 +244,5 @@ type Frontend struct {
 	SHA256  string // the checksum that the command's file must have, in lower-case hex; empty for any
 	Listen  string // the address of the socket that the server holds for the frontend; empty for none
 	TLS     bool   // that socket uses tls.certificate
+	Trusted bool   // the process runs without a sandbox
 }

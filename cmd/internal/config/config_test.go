@@ -310,7 +310,7 @@ func TestErrorsNameKeyAndSource(t *testing.T) {
 		{parsed(t, "--frontends=[{name: nats, command: x}]"), `frontends (flag --frontends): entry 1: name: "nats" is the name of a built-in frontend`},
 		{parsed(t, "--frontends=[{name: a, command: x}, {name: a, command: x}]"), `frontends (flag --frontends): entry 2: name: two frontends are called "a"`},
 		{parsed(t, "--frontends=[{name: a, comand: x}]"), "frontends (flag --frontends): entry 1: unknown key comand: " +
-			"an entry has args, command, config, env, grant, listen, name, sha256, tls, and the program's own settings go below config"},
+			"an entry has args, command, config, env, grant, listen, name, sha256, tls, trusted, and the program's own settings go below config"},
 		{parsed(t, "--frontends=[{name: a, command: x, grant: [everything]}]"), "frontends (flag --frontends): entry 1: grant: " + unknownGrant.Error()},
 		{parsed(t, "--frontends=[{name: a, command: x, tls: true}]"),
 			"frontends (flag --frontends): entry 1: tls needs listen in the entry itself, not below config"},

@@ -45,6 +45,10 @@ func (c *Config) Files() []string {
 	for _, f := range c.Frontends {
 		args = slices.Concat(args, []string{f.Command}, f.Args)
 	}
-	words := strings.FieldsFunc(strings.Join(args, " "), func(r rune) bool { return strings.ContainsRune(" \t\n\"'=<|;", r) })
-	return slices.Concat(files, args, words)
+	return slices.Concat(files, args, splitWords(args))
+}
+
+// splitWords returns the words in the arguments of a command, which may be a line for the shell.
+func splitWords(args []string) []string {
+	return strings.FieldsFunc(strings.Join(args, " "), func(r rune) bool { return strings.ContainsRune(" \t\n\"'=<|;", r) })
 }

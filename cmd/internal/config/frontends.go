@@ -54,6 +54,10 @@ var frontendKeys = map[string]func(f *Frontend, value any) error{
 		f.TLS, err = parse.Bool(value)
 		return err
 	},
+	"trusted": func(f *Frontend, value any) (err error) {
+		f.Trusted, err = parse.Bool(value)
+		return err
+	},
 	"sha256": func(f *Frontend, value any) (err error) {
 		f.SHA256, err = parse.Text(value)
 		if err == nil && f.SHA256 != "" && !sha256Form.MatchString(f.SHA256) {

@@ -198,7 +198,7 @@ var settings = []setting{
 	{"feed.details", "false", "keep the writer and the previous data in the change log, for frontends; nats.details implies it",
 		into(func(c *Config) *bool { return &c.Feed.Details }, parse.Bool)},
 
-	{"frontends", "[]", "programs that serve other protocols: a YAML list with name, command, args, env, config, grant, sha256, listen, tls",
+	{"frontends", "[]", "programs that serve other protocols: a YAML list with name, command, args, env, config, grant, sha256, listen, tls, trusted",
 		into(func(c *Config) *[]Frontend { return &c.Frontends }, parseFrontends)},
 
 	{"nats.enabled", "true", "publish every change to NATS",

@@ -170,6 +170,10 @@ func TestDoctorFrontends(t *testing.T) {
 		"problem frontends n1: the frontend redis does not serve (waiting): killed", "warning nats n2: n3 is behind")
 	expect(t, check(list{{Name: "redis", State: "running", CrashLoop: true, LastError: "killed"}}),
 		"problem frontends n1: the frontend redis is in a crash loop: killed")
+	expect(t, check(list{{Name: "redis", State: "running", Unconfined: "no Landlock"}}),
+		"warning frontends n1: the frontend redis is not confined: no Landlock")
+	expect(t, check(list{{Name: "redis", State: "running", Trusted: true}}),
+		"ok frontends all frontends run; trusted, and so without a sandbox: redis")
 }
 
 func TestStartingFrontendIsNoProblemJustAfterAStart(t *testing.T) {

@@ -21,7 +21,8 @@ func JustStarted(probes []Probe) bool {
 // natsFrontend names the built-in publisher, which has a check of its own.
 const natsFrontend = "nats"
 
-// checkFrontends reports the frontends of a member that do not serve, crash again and again, or warn of a fault.
+// checkFrontends reports the frontends of a member that do not serve, crash again and again, warn of a fault, or lack
+// their sandbox.
 func checkFrontends(found *Findings, p *Probe, justStarted bool) {
 	for _, f := range p.Frontends {
 		check, isNATS := "frontends", f.Name == natsFrontend
@@ -44,6 +45,10 @@ func checkFrontends(found *Findings, p *Probe, justStarted bool) {
 		case f.Warning != "":
 			found.warn("frontends", "read the log of this member", "%s: the frontend %s warns: %s", p.ID, f.Name, f.Warning)
 		}
+		if f.Unconfined != "" {
+			found.warn("frontends", "run the member on a system that can confine it, or add 'trusted: true' to its entry",
+				"%s: the frontend %s is not confined: %s", p.ID, f.Name, f.Unconfined)
+		}
 	}
 }
 
@@ -62,8 +67,24 @@ func confirmFrontends(found *Findings, probes []Probe) {
 			case f.Name == natsFrontend:
 				found.okIfNone("nats", "changes are published")
 			default:
-				found.okIfNone("frontends", "all frontends run")
+				found.okIfNone("frontends", "all frontends run%s", trustedFrontends(probes))
 			}
 		}
 	}
+}
+
+// trustedFrontends returns the end of a sentence that names the frontends whose entries turn the sandbox off, or "".
+func trustedFrontends(probes []Probe) string {
+	var names []string
+	for i := range probes {
+		for _, f := range probes[i].Frontends {
+			if f.Trusted && !slices.Contains(names, f.Name) {
+				names = append(names, f.Name)
+			}
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "; trusted, and so without a sandbox: " + strings.Join(names, ", ")
 }

@@ -80,6 +80,9 @@ type Frontend struct {
 	CrashLoop bool   `json:"crash_loop,omitempty"`
 	Resting   bool   `json:"resting,omitempty"` // no client has used its shared NATS stream
 
+	Trusted    bool   `json:"trusted,omitempty"`    // its entry turns the sandbox off
+	Unconfined string `json:"unconfined,omitempty"` // why it has no complete sandbox, although it is not trusted
+
 	Build     string          `json:"build,omitempty"`     // the SHA-256 of its program; only in /vitals
 	Consumers []ConsumerFault `json:"consumers,omitempty"` // only in /vitals
 }

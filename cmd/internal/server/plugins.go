@@ -100,6 +100,6 @@ func pluginSpec(f config.Frontend) (plugins.Spec, error) {
 	}
 	return plugins.Spec{
 		Name: f.Name, Command: f.Command, Args: f.Args, Env: env, Settings: settings, Grant: grant, SHA256: f.SHA256,
-		Inherited: inheritedEnv(f),
+		Inherited: inheritedEnv(f), Trusted: f.Trusted,
 	}, nil
 }

@@ -46,13 +46,15 @@ type Options struct {
 	ReloadSocket string
 	// ReadySocket is the path of a socket at which "grove ready --local" asks whether the server serves; "" for none.
 	ReadySocket string
+	// ConfigFile is the file from which the configuration comes; "" for none. Frontends cannot read it.
+	ConfigFile string
 	// VotersFile is the result of config.LastVotersFile.
 	VotersFile string
 
 	// Frontends are the program's own frontends.
 	Frontends []OwnFrontend
 
-	embedded *Embedded // set by Start; nil if the server may change the settings of its process, and start its executable
+	embedded *Embedded // set by Start; nil if the server may change the settings of its process, and run its executable as a frontend
 }
 
 // Run runs a server until ctx is canceled, and then returns nil. It returns an error if the server cannot start, if a
@@ -75,7 +77,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if opts.Reload == nil {
 		opts.Reload = func() (config.Config, error) { return cfg, nil }
 	}
-	socket, err := reloadsocket.Listen(opts.ReloadSocket)
+	socket, err := reloadsocket.ListenWithToken(opts.ReloadSocket)
 	if err != nil {
 		log.Warn("'grove reload' cannot reach this server, but SIGHUP can", "error", err)
 	} else if socket != nil {
@@ -147,6 +149,8 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if err != nil {
 		return err
 	}
+	sandboxes := sandboxes{initial: &cfg, inForce: &checkup.config, opts: &opts, ports: ports}
+	sandboxes.addTo(specs, &cfg)
 	natsProfiles := backend.relay
 	if opts.embedded != nil {
 		embedNATS(specs)
@@ -154,7 +158,13 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	}
 	consumers := backend.natsConsumers()
 	meters.Registry.MustRegister(followEtcd(specs))
-	specsOf := func(now *config.Config) ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, now, memory) }
+	specsOf := func(now *config.Config) ([]plugins.Spec, error) {
+		next, err := reloadSpecs(&cfg, specs, now, memory)
+		if err == nil {
+			sandboxes.addTo(next, now)
+		}
+		return next, err
+	}
 	control.readSpecs.Store(new(func() ([]plugins.Spec, func(), error) {
 		now, err := opts.Reload()
 		if err != nil {

@@ -53,3 +53,8 @@ program to the volume, and that copy then runs in the image of each frontend.
   terminationMessagePolicy: FallbackToLogsOnError
   volumeMounts: [{name: grove-frontends, mountPath: /grove-frontends}]
 {{- end }}
+
+{{/* Not empty if the members have frontends. Their temporary directories then lie in /var/tmp, so that they can use /tmp. */}}
+{{- define "grove.hasFrontends" }}
+  {{- if or .Values.frontends (.Values.config).frontends }}true{{ end }}
+{{- end }}

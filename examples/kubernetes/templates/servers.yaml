@@ -113,6 +113,9 @@ spec:
             - {name: admin, mountPath: /etc/grove-admin, readOnly: true}
             - {name: super, mountPath: /etc/grove-super, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- if include "grove.hasFrontends" . }}
+            - {name: var-tmp, mountPath: /var/tmp}
+            {{- end }}
             {{- if .Values.frontends }}
             - {name: grove-frontends, mountPath: /grove-frontends, readOnly: true}
             {{- end }}
@@ -126,6 +129,9 @@ spec:
         - {name: admin, secret: {secretName: {{ include "grove.adminSecret" . }}, defaultMode: 0440}}
         - {name: super, secret: {secretName: {{ $name }}-super, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}}
+        {{- if include "grove.hasFrontends" . }}
+        - {name: var-tmp, emptyDir: {}}
+        {{- end }}
         {{- if .Values.frontends }}
         - {name: grove-frontends, emptyDir: {}}
         {{- end }}

@@ -146,6 +146,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		v.Frontends = append(v.Frontends, doctor.Frontend{
 			Name: p.Name, State: p.State, Warning: p.Warning, LastError: p.LastError, CrashLoop: p.CrashLoop, Build: build,
 			Resting: slices.ContainsFunc(reported[p.Name], isResting), Consumers: doctor.ConsumerFaults(reported[p.Name]),
+			Trusted: p.Trusted, Unconfined: p.Unconfined,
 		})
 	}
 	v.Time = time.Now().UTC()

@@ -79,6 +79,8 @@ func Ask(ctx context.Context, path string) error {
 	if err != nil {
 		return fmt.Errorf("the server cannot be asked to reload; restart it: %w", err)
 	}
+	token, _ := os.ReadFile(TokenPath(path)) // without it, the server does not answer
+	_, _ = conn.Write(token)                 // Answer reports a broken connection
 	return Answer(ctx, conn)
 }
 

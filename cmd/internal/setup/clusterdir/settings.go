@@ -27,8 +27,6 @@ var (
 	ownKeys = []string{"node.id", "cluster.members", "cluster.join", "cluster.observer"}
 	// outputKeys name what a member writes.
 	outputKeys = []string{"data.dir", "nats.store_dir", "log.audit"}
-	// secretKeys can have a secret in their value.
-	secretKeys = []string{"sasl.users", "nats.users", "nats.url", "frontends", commandSetting, "auth.super"}
 	// generatedFiles are the files of a member that this package makes itself.
 	generatedFiles = []string{configFile, memberFile, authorityFile, clientsCAFile, firstAdminFile, saslUsersFile, natsUsersFile, etcdFile, votersFile}
 )
@@ -102,7 +100,7 @@ func (f *Folder) putConfig(c *memberConfig, patch *config.Document) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(secretKeys, func(key string) bool { return c.Values[key] != nil }) {
+	if slices.ContainsFunc(config.SecretKeys, func(key string) bool { return c.Values[key] != nil }) {
 		c.mode = secretMode
 	}
 	f.files.put(ConfigPath(c.ID), text, c.mode)
@@ -227,7 +225,7 @@ func show(key string, value any) string {
 	switch {
 	case value == nil:
 		return "the default"
-	case slices.Contains(secretKeys, key):
+	case slices.Contains(config.SecretKeys, key):
 		return "a value that may be secret"
 	}
 	return datakey.Redact(strings.Join(strings.Fields(fmt.Sprint(value)), " "))

@@ -1,0 +1,257 @@
+package server
+
+import (
+	"debug/elf"
+	"maps"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
+	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/plugins/confine"
+)
+
+// sandboxes decides what the frontends of the configuration must not use of this member.
+type sandboxes struct {
+	initial *config.Config
+	inForce *atomic.Pointer[config.Config] // nil until the server has started
+	opts    *Options
+	ports   *listeners
+}
+
+// addTo gives limits to the specs of the frontends of cfg, which are the last specs.
+func (s sandboxes) addTo(specs []plugins.Spec, cfg *config.Config) {
+	specs = specs[len(specs)-len(cfg.Frontends):]
+	for i, f := range cfg.Frontends {
+		if isTrusted(f) {
+			continue
+		}
+		specs[i].NeedsSandbox = s.initial.LoginRequired()
+		specs[i].Limits = func() confine.Limits { return s.limits(f, cfg) }
+	}
+}
+
+// isTrusted reports whether a frontend runs without a sandbox. Grove's own frontends are the member's code.
+func isTrusted(f config.Frontend) bool {
+	return f.Trusted || f.GroveProtocol() != "" && isThisProgram(f.Command)
+}
+
+// limits returns the limits of a frontend of cfg at this moment. During a reload, cfg is not yet in force.
+func (s sandboxes) limits(f config.Frontend, cfg *config.Config) confine.Limits {
+	limits := confine.Limits{
+		Private: slices.Concat([]string{s.opts.ConfigFile, s.opts.VotersFile}, s.unnamedSecrets()),
+		Ports:   s.portsWithoutLogin(),
+		Wanted:  wantedPaths(f),
+	}
+	if s.opts.ReloadSocket != "" {
+		limits.Private = append(limits.Private, s.opts.ReloadSocket, reloadsocket.TokenPath(s.opts.ReloadSocket))
+	}
+	for _, c := range []*config.Config{s.initial, s.inForce.Load(), cfg} {
+		if c == nil {
+			continue
+		}
+		private, public := c.OwnPaths()
+		secrets, programs := keyCommandFiles(c)
+		limits.Private = slices.Concat(limits.Private, private, secrets)
+		limits.ReadOnly = slices.Concat(limits.ReadOnly, public, programs, otherPrograms(f, c.Frontends))
+		for _, other := range c.Frontends {
+			private, public := other.OwnPaths()
+			private = slices.DeleteFunc(private, func(path string) bool { return slices.Contains(textsIn(f.Config), path) })
+			if other.Name != f.Name {
+				limits.Private, limits.ReadOnly = append(limits.Private, private...), append(limits.ReadOnly, public...)
+			}
+		}
+	}
+	limits.Private = withVolumes(distinct(limits.Private))
+	limits.ReadOnly = distinct(limits.ReadOnly)
+	return limits
+}
+
+func distinct(paths []string) []string {
+	slices.Sort(paths)
+	return slices.DeleteFunc(slices.Compact(paths), func(path string) bool { return path == "" })
+}
+
+// unnamedSecrets returns the secrets that Grove keeps on this machine, and that no setting names.
+func (s sandboxes) unnamedSecrets() []string {
+	paths := slices.Concat(config.ServiceSecrets(), clusterSecrets(s.opts.ConfigFile))
+	if dir, err := os.UserConfigDir(); err == nil { // the logins that 'grove login' has saved
+		paths = append(paths, filepath.Join(dir, "grove", "profiles"))
+	}
+	return slices.DeleteFunc(paths, func(path string) bool { return !exists(path) })
+}
+
+// clusterSecrets returns the secrets around a configuration file, if the file lies in a directory from 'grove init'.
+func clusterSecrets(file string) (paths []string) {
+	file, err := filepath.EvalSymlinks(file)
+	if err == nil {
+		file, err = filepath.Abs(file)
+	}
+	if err != nil {
+		return nil
+	}
+	own := filepath.Dir(file)
+	for _, name := range []string{"member.pem", "first-admin.json", "nats-users.conf", "etcd-clients", "data.key", "voters"} {
+		paths = append(paths, filepath.Join(own, name)) // a changed setting may no longer name the file
+	}
+	members := filepath.Dir(own)
+	if filepath.Base(members) != "members" {
+		return paths
+	}
+	for _, name := range []string{"authority", "users", "data.key"} {
+		paths = append(paths, filepath.Join(filepath.Dir(members), name))
+	}
+	others, _ := os.ReadDir(members) // a frontend cannot use the entries of a directory that the member cannot list
+	for _, other := range others {
+		dir := filepath.Join(members, other.Name())
+		if dir != own && (exists(filepath.Join(dir, "koanf.yaml")) || exists(filepath.Join(dir, "member.pem"))) {
+			paths = append(paths, dir)
+		}
+	}
+	return paths
+}
+
+// withVolumes adds each Secret or ConfigMap of Kubernetes that has one of the files. Its other keys are secret too.
+func withVolumes(files []string) []string {
+	for _, file := range slices.Clone(files) {
+		if dir := filepath.Dir(file); exists(filepath.Join(dir, "..data")) {
+			files = append(files, dir)
+		}
+	}
+	return files
+}
+
+// keyCommandFiles returns the files that data.key_command names. A script counts as a secret, because it may hold the key.
+func keyCommandFiles(cfg *config.Config) (secrets, programs []string) {
+	for _, word := range cfg.KeyCommandWords() {
+		path := os.ExpandEnv(word)
+		if program, err := exec.LookPath(path); err == nil && !isRegular(path) {
+			programs = append(programs, program) // a shared tool, which may be a script
+			continue
+		}
+		if !isRegular(path) {
+			continue
+		}
+		binary, err := elf.Open(path)
+		if err != nil {
+			secrets = append(secrets, path)
+			continue
+		}
+		_ = binary.Close()
+		programs = append(programs, path)
+	}
+	return secrets, programs
+}
+
+// otherPrograms returns the programs of other frontends, whose grants f would get by changing them. It leaves out a confined
+// frontend's program in the directory of f's own program, where f must be able to create files.
+func otherPrograms(f config.Frontend, all []config.Frontend) (paths []string) {
+	var ownDirs []string
+	for _, path := range programFiles(f) {
+		ownDirs = append(ownDirs, filepath.Dir(path))
+	}
+	for _, other := range all {
+		for _, path := range programFiles(other) {
+			if other.Name != f.Name && (isTrusted(other) || !slices.Contains(ownDirs, filepath.Dir(path))) {
+				paths = append(paths, path)
+			}
+		}
+	}
+	return paths
+}
+
+// programFiles returns the executable of a frontend, and its script: the first argument that is no flag, if it is a file.
+func programFiles(f config.Frontend) (paths []string) {
+	if path, err := exec.LookPath(f.Command); err == nil {
+		paths = append(paths, path)
+	}
+	i := slices.IndexFunc(f.Args, func(arg string) bool { return !strings.HasPrefix(arg, "-") })
+	if i >= 0 && isRegular(f.Args[i]) {
+		paths = append(paths, f.Args[i])
+	}
+	return paths
+}
+
+// wantedPaths returns the texts in a frontend's entry that look like paths. The program is none of them, because an operator
+// who replaces it decides when it restarts.
+func wantedPaths(f config.Frontend) (paths []string) {
+	programs := programFiles(f)
+	for _, text := range slices.Concat(f.Args, f.Env, textsIn(f.Config)) {
+		if _, value, ok := strings.Cut(text, "="); ok && !filepath.IsAbs(text) {
+			text = value
+		}
+		if strings.Contains(text, "/") && !slices.Contains(programs, text) {
+			paths = append(paths, text)
+		}
+	}
+	return paths
+}
+
+// textsIn returns the texts in a decoded YAML value.
+func textsIn(value any) (texts []string) {
+	switch v := value.(type) {
+	case string:
+		return []string{v}
+	case map[string]any:
+		return textsIn(slices.Collect(maps.Values(v)))
+	case []any:
+		for _, item := range v {
+			texts = append(texts, textsIn(item)...)
+		}
+	}
+	return texts
+}
+
+// portsWithoutLogin returns the member's ports at which a frontend could do more than its grants allow.
+func (s sandboxes) portsWithoutLogin() (ports []int) {
+	cfg := s.initial
+	var addresses []string
+	add := func(listeners ...net.Listener) {
+		for _, listener := range listeners {
+			if listener != nil {
+				addresses = append(addresses, listener.Addr().String())
+			}
+		}
+	}
+	if cfg.TLS.PeerCertificate == "" { // any program can then act as a member, also at the other members
+		add(s.ports.peer)
+		addresses = append(addresses, cfg.Cluster.Join...)
+		for _, member := range cfg.Members {
+			addresses = append(addresses, member.Addr)
+		}
+	}
+	if !cfg.AdminRequiresLogin() && cfg.TLS.Admin != "need" {
+		add(s.ports.admin)
+	}
+	if !cfg.RequireLogin {
+		add(s.ports.zookeeper, s.ports.zookeeperTLS, s.ports.http, s.ports.httpTLS)
+		addresses = append(addresses, cfg.Etcd.Listen)
+		if cfg.NATS.Embedded() {
+			addresses = append(addresses, cfg.NATS.Listen)
+		}
+	}
+	for _, address := range addresses {
+		_, text, _ := net.SplitHostPort(address) // an empty address has no port
+		if port, _ := strconv.Atoi(text); port > 0 {
+			ports = append(ports, port)
+		}
+	}
+	return ports
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+func isRegular(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
+}
