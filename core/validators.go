@@ -261,6 +261,9 @@ func newRuleReadiness(n *Node) ruleReadiness {
 
 // handle asks all members at once. It returns none if the client may read none of the rules.
 func (r ruleReadiness) handle(ctx context.Context, by sdk.Operator, request ReadinessRequest) []MemberReadiness {
+	if request.Describe != nil {
+		return []MemberReadiness{r.describe(by.Identities, request.Describe)}
+	}
 	request.Rules = r.readable(by.Identities, request.Rules)
 	if len(request.Rules) == 0 {
 		return nil
@@ -273,6 +276,13 @@ func (r ruleReadiness) handle(ctx context.Context, by sdk.Operator, request Read
 	}
 	asking.Wait()
 	return append(members, r.local(request))
+}
+
+// describe returns the feature level, and the origins of those of the named rules that a client may read.
+func (r ruleReadiness) describe(who []sdk.Identity, names []string) MemberReadiness {
+	answer := MemberReadiness{Member: r.id, Origins: r.door.Origins(r.readable(who, names))}
+	r.store.View(func(s *fsm.State) { answer.Level = s.Level })
+	return answer
 }
 
 // readable returns those of the named rules that exist, and that a client may read.

@@ -118,6 +118,21 @@ type Module struct {
 	ReadFuel uint64 // the most that the nodes read add to the default fuel of a call
 }
 
+// Declaration is what a module says about itself. A rule gives the module what it declares, and a server refuses a rule that
+// gives it less.
+type Declaration struct {
+	Name        string `json:"name"`
+	Version     string `json:"version"`
+	Description string `json:"description,omitempty"` // one line
+
+	// Reads is what the module needs besides the write: none, old (the nodes that the write changes) or tree (any node).
+	Reads string `json:"reads"`
+	// Kinds are the writes that the module checks: create, set, delete and acl. Without kinds, the rule chooses them.
+	Kinds []string `json:"kinds,omitempty"`
+	// SettingsSchema is a JSON Schema for the rule's settings. They must be JSON, unless the schema has the type string.
+	SettingsSchema string `json:"settings_schema,omitempty"`
+}
+
 // Engine makes validators of modules. Load refuses, with the reason in one line, a module that does not compile,
 // lacks the interface, imports what it must not or does not take its settings. The validator holds resources until
 // it is closed (it is an io.Closer); closing waits for calls under way.

@@ -75,7 +75,7 @@ func isProgram(compiled wazero.CompiledModule) bool {
 }
 
 // adviceToRead ends the trace of a module that may have failed because its rule gives it no tree.
-const adviceToRead = "note: the rule lacks 'reads: tree' (--reads tree), which a module needs if it reads other nodes"
+const adviceToRead = "note: a module that reads other nodes must declare that it reads tree, or needs a rule with --reads tree"
 
 // missingValue matches the panics of Go, Rust and AssemblyScript at the use of a value that is not there.
 var missingValue = regexp.MustCompile("nil pointer dereference|on a `None` value|[Uu]nexpected '?null")

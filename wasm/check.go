@@ -27,6 +27,7 @@ var exports = []struct {
 	{name: abi.ExportAlloc, params: types{i32}, results: types{i32}},
 	{name: abi.ExportValidate, params: types{i32, i32}, results: types{i64}},
 	{name: abi.ExportConfigure, params: types{i32, i32}, results: types{i64}, optional: true},
+	{name: abi.ExportDeclare, params: types{}, results: types{i64}, optional: true},
 	{name: abi.ExportSeesParents, params: types{}, results: types{i32}, optional: true},
 	{name: abi.ExportInitialize, params: types{}, results: types{}, optional: true},
 }

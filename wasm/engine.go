@@ -90,9 +90,18 @@ func (e *Engine) load(ctx context.Context, module *sdk.Module, group string) (*V
 	v := newValidator(e, env, release, module, limits)
 	v.key = keyOf(v, env, group)
 	if err := v.warm(); err != nil {
-		return nil, errors.Join(explain(err, module.Code, env.compiled), v.Close())
+		return nil, startError{errors.Join(explain(err, module.Code, env.compiled), v.Close()), v.Declaration()}
 	}
 	return v, nil
+}
+
+// Inspect starts a module without settings, and returns its declaration, or nil if it has none.
+func (e *Engine) Inspect(ctx context.Context, code []byte) (*sdk.Declaration, error) {
+	v, err := e.load(ctx, &sdk.Module{Code: code}, "")
+	if err != nil {
+		return nil, fmt.Errorf("the module cannot run: %w", err)
+	}
+	return v.Declaration(), v.Close()
 }
 
 // Close frees what the engine holds. Its validators must have been closed.

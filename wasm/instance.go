@@ -80,6 +80,9 @@ func newInstance(v *Validator, c *claim) (in *instance, err error) {
 	if err := in.reserveBuffer(abi.BufferSize, startFuel); err != nil {
 		return in, err
 	}
+	if err := in.declare(v); err != nil {
+		return in, err
+	}
 	if err := in.configure(v); err != nil {
 		return in, err
 	}

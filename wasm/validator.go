@@ -34,6 +34,7 @@ type Validator struct {
 	lines    *lines
 	held     held
 	parents  atomic.Bool // see SeesParents
+	declared atomic.Pointer[sdk.Declaration]
 
 	pool    *pool
 	key     groupKey

@@ -200,7 +200,9 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err = loaded.await(ctx, checkWait); errors.Is(err, errNotYet) {
 		err = fmt.Errorf("module %.12s: compiling it takes longer than %v", rule.Module, checkWait)
 	} else if err == nil {
-		err = cmp.Or(checkImports(rule, loaded.validator), checkSettings(rule, loaded.validator))
+		err = cmp.Or(checkImports(rule, loaded.validator), checkSettings(rule, loaded.validator), d.checkDeclared(ctx, rule, loaded))
+	} else if loaded.done() {
+		err = cmp.Or(d.checkDeclared(ctx, rule, loaded), err)
 	}
 	return guards, err
 }

@@ -85,6 +85,7 @@ type active struct {
 	*loading
 	loadedAs string     // its key in Door.loaded; "" for a node that is no rule
 	zxid     int64      // of its node
+	written  int64      // the time of that node's last change
 	author   fsm.Author // the rule sees only what the author could read
 	counts   counters
 	breaker  *breaker
@@ -103,6 +104,9 @@ type reader interface{ Reads() string }
 // reads returns what the validator sees: what the rule says, or more if the validator needs more.
 func (r *active) reads() Reads {
 	if r.done() {
+		if module, ok := r.validator.(declarer); ok {
+			return readsOfModule(r.Reads, module.Declaration())
+		}
 		if v, ok := r.validator.(reader); ok && (r.Reads == ReadsNone || Reads(v.Reads()) == ReadsTree) {
 			return Reads(v.Reads())
 		}
@@ -136,7 +140,7 @@ func (d *Door) Judges(op *sdk.Op) bool {
 // JudgesDeletesBelow reports whether a rule in force may judge the delete of a node at or below a path.
 func (d *Door) JudgesDeletesBelow(path string) bool {
 	return slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool {
-		return (len(r.Kinds) == 0 || slices.Contains(r.Kinds, "delete")) && r.reaches(path)
+		return r.hasKind("delete") && r.reaches(path)
 	})
 }
 
@@ -197,6 +201,7 @@ type ruleNode struct {
 	zxid int64 // of its last change, or that of its author
 
 	created int64 // the zxid
+	written int64 // the time of its last change
 }
 
 // Update puts the rules of a version into force: rules maps names to the contents of their nodes. Validators that are
@@ -225,7 +230,7 @@ func (d *Door) UpdateFrom(s *fsm.State) {
 	for _, name := range s.Tree.Children(RulesRoot) {
 		data, _, stat, _ := s.Tree.Get(sdk.JoinPath(RulesRoot, name))
 		author, _ := s.Tree.Stat(sdk.JoinPath(fsm.AuthorsRoot, name))
-		nodes[name] = ruleNode{data, max(stat.Mzxid, author.Mzxid), stat.Czxid}
+		nodes[name] = ruleNode{data, max(stat.Mzxid, author.Mzxid), stat.Czxid, stat.Mtime}
 	}
 	for _, space := range s.Accounts.Spaces() {
 		spaces[space.Path] = space.Name
@@ -285,13 +290,14 @@ func (d *Door) activate(set *ruleset, name string, node ruleNode, author fsm.Aut
 	r := &active{
 		Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker), trouble: new(trouble),
 		weakness: rule.firstWeakness(), traits: traitsOf(rule), definition: definitionOf(*rule, node.created),
-		schemaMemory: rule.schemaMemory(),
+		schemaMemory: rule.schemaMemory(), written: node.written,
 	}
 	if err != nil {
 		r.loading = broken(err)
 	} else {
 		r.loading, r.loadedAs = d.load(rule, d.slotsOf(rule).forRules), rule.key()
 	}
+	rule.inForce = r.loading
 	return r
 }
 
@@ -301,7 +307,9 @@ func (r *active) inherit(old *active) {
 		return
 	}
 	r.counts.add(&old.counts)
-	if reflect.DeepEqual(r.Rule, old.Rule) {
+	is, was := *r.Rule, *old.Rule
+	is.inForce, was.inForce = nil, nil
+	if reflect.DeepEqual(is, was) {
 		r.breaker, r.trouble, r.weakness = old.breaker, old.trouble, old.weakness
 	}
 }
@@ -322,7 +330,7 @@ func (d *Door) UpdateWithSpaces(version int64, rules map[string][]byte, spaces m
 func NeedsWhole(d *Door, ops []sdk.Op) (rule string, version int64) {
 	set := d.rules.Load()
 	for _, r := range set.rules {
-		judgesDeletes := len(r.Kinds) == 0 || slices.Contains(r.Kinds, "delete")
+		judgesDeletes := r.hasKind("delete")
 		judges := func(op sdk.Op) bool { return (judgesDeletes || op.Kind == sdk.OpPut) && r.reaches(op.Path) }
 		if (r.Module != "" || !r.done() || r.Params != "" || r.reads() == ReadsTree) && slices.ContainsFunc(ops, judges) {
 			return r.Name, set.version

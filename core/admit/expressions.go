@@ -90,10 +90,10 @@ func (v *view) showParams(pattern string, state sdk.Tree, write *sdk.Write) {
 func (c *call) ReadsAsLevel7() bool { return c.rule.Level7Reads }
 
 // quotesPrivate reports whether the reason can quote a node that the writer may not read. The author of a module or of a
-// fixed message decides that for it, unless the rule has parameters.
+// fixed message decides that for it, unless the rule has parameters, or the module itself has chosen what it reads.
 func (c *call) quotesPrivate() bool {
 	r := c.rule
-	return (len(r.Checks) > 0 || r.Params != "" || r.Strict && r.Schema != nil || r.CEL != "" && r.reads() == ReadsTree) &&
+	return (r.Module != "" && r.Reads == "" || len(r.Checks) > 0 || r.Params != "" || r.Strict && r.Schema != nil || r.CEL != "" && r.reads() == ReadsTree) &&
 		slices.ContainsFunc(c.view.private, func(acl []sdk.ACL) bool { return !mayRead(c.who, acl) })
 }
 

@@ -144,10 +144,14 @@ func (v *Verdict) admits() bool { return v.Refusal == nil && !v.Early }
 
 // ask lets one rule judge what it matches of the write, or fill in its defaults.
 func (j *judgement) ask(ctx context.Context, rule *active, filling bool) (rejection *sdk.Rejection, early bool) {
+	loaded := rule.done()
 	if !rule.touches(j.op) {
 		return nil, false
 	}
 	c := &call{judgement: j, rule: rule, write: sdk.Write{Session: j.session, Identities: stable(j.who), Multi: j.op.Kind == sdk.OpMulti}}
+	if !loaded && !rule.passes(j.who) && c.await(ctx) == nil && !rule.touches(j.op) { // the module declares fewer kinds
+		return nil, false
+	}
 	c.collect()
 	c.write.Time, c.write.Filling, c.write.Listener = time.Now().UnixMilli(), filling, c
 	c.sight = sight{roles: j.door.roles, set: j.set, write: j.op, within: rule.within, author: &rule.author}

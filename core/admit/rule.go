@@ -54,7 +54,7 @@ type Rule struct {
 	Kinds    []string        `json:"kinds,omitempty"`    // create, set, delete, acl; none: all of them
 	Mode     Mode            `json:"mode,omitempty"`     // default enforce
 	OnError  string          `json:"on_error,omitempty"` // deny (default) or allow, when the module itself fails
-	Reads    Reads           `json:"reads,omitempty"`    // what the module sees beside the write
+	Reads    Reads           `json:"reads,omitempty"`    // what the module sees beside the write; see readsOfModule
 	Fuel     uint64          `json:"fuel,omitempty"`     // of one call, 0 for the default
 	Memory   uint64          `json:"memory,omitempty"`   // bytes of one instance, 0 for the default
 	Super    Super           `json:"super,omitempty"`    // judge (default) or bypass, when the super identity writes
@@ -92,6 +92,7 @@ type Rule struct {
 
 	globs    []sdk.Glob
 	excluded exclusions
+	inForce  *loading // the validator of a rule in force, whose module can declare its kinds
 
 	space, within string     // the name and the path of the space to which the rule belongs, or ""
 	skips         spacePaths // in which it judges nothing
@@ -117,6 +118,10 @@ func ParseRule(name string, data []byte) (*Rule, error) {
 	}
 	if err := r.check(); err != nil {
 		return nil, fmt.Errorf("rule %s: %w", name, err)
+	}
+	var given struct{ Reads Reads }
+	if r.Module != "" && json.NewDecoder(bytes.NewReader(data)).Decode(&given) == nil {
+		r.Reads = given.Reads // without the key, the module decides
 	}
 	return r, nil
 }
@@ -241,8 +246,6 @@ func (r *Rule) matches(op *sdk.Op) bool {
 	}
 	return r.covers(op)
 }
-
-func (r *Rule) hasKind(kind string) bool { return len(r.Kinds) == 0 || slices.Contains(r.Kinds, kind) }
 
 // covers reports whether the node of an operation is one of the rule's.
 func (r *Rule) covers(op *sdk.Op) bool {

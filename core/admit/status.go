@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/auth/accounts"
 	"github.com/grove-coordination/grove/core/base/histogram"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -23,6 +25,8 @@ type RuleStatus struct {
 	Version int64    `json:"rules_version"` // of the rules in force
 	Ready   bool     `json:"ready"`
 	Error   string   `json:"error,omitempty"`
+
+	Origin
 
 	HasPrevious bool `json:"has_previous,omitempty"` // it keeps a version for a rollback
 
@@ -77,6 +81,8 @@ func (d *Door) Rules() []RuleStatus { return d.RulesFor([]sdk.Identity{sdk.Super
 func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 	list := []RuleStatus{}
 	set := d.rules.Load()
+	var hasAccounts bool
+	d.roles.ViewAccounts(func(t *accounts.Table) { hasAccounts = t.Version() > 0 })
 	for _, r := range set.rules {
 		if len(set.spaces) > 0 && !d.mayReadAll(who, sdk.JoinPath(RulesRoot, r.Name)) {
 			continue
@@ -89,6 +95,9 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 		}
 		if r.space == "" && len(set.spaces) > 0 && !sdk.IsSuper(who) || r.space != "" && !d.mayReadAll(who, r.within) {
 			status.LastFault = "" // it may quote the data of a space
+		}
+		if hasAccounts && !slices.ContainsFunc(who, isProved) {
+			status.InstalledBy = "" // a stranger learns no names of accounts
 		}
 		if fault := r.trouble.fault.Load(); fault != nil {
 			status.LastTrace = d.traceFor(fault, who)
@@ -104,6 +113,11 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 	return list
 }
 
+// isProved reports whether a client has an identity only after a login that the server has checked.
+func isProved(id sdk.Identity) bool {
+	return slices.Contains([]string{sdk.SchemeSuper, sdk.SchemeCredential, sdk.SchemeSASL, "x509"}, id.Scheme)
+}
+
 func (r *active) status(now time.Time) RuleStatus {
 	c := &r.counts
 	status := RuleStatus{
@@ -112,6 +126,7 @@ func (r *active) status(now time.Time) RuleStatus {
 		Nanos: c.nanos.Load(), MaxNanos: c.slowest.Load(), Times: histogramOf(&c.times),
 		Fuel: uint64(c.fuel.Load()), MaxFuel: uint64(c.thirst.Load()), Fuels: histogramOf(&c.fuels),
 	}
+	status.Origin = r.origin()
 	status.HasPrevious = r.Before != nil || r.Previous != ""
 	badArguments, noAuth := c.badArguments.Load(), c.noAuth.Load()
 	status.Denied = badArguments + noAuth

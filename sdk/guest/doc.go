@@ -4,6 +4,7 @@
 //	package main
 //
 //	func init() {
+//		guest.Declare(sdk.Declaration{Name: "short", Version: "1.0.0", Reads: "none", Kinds: []string{"create", "set"}})
 //		guest.ValidateEach(func(op *sdk.WriteOp) error {
 //			if len(op.Data) > 100 {
 //				return guest.Reject("more than 100 bytes")
@@ -21,8 +22,8 @@
 //
 // # What the function can read
 //
-// If the rule reads "old", each operation has the node that it changes. If the rule reads "tree", the write also has the
-// whole tree. Otherwise these fields are nil, and a validator that needs them should refuse the write and say so. If
+// If the module declares that it reads "old", each operation has the node that it changes. With "tree", the write also has
+// the whole tree. Otherwise these fields are nil, unless the rule gives the module more than it declares. If
 // something that the validator read has changed when the write is applied, the write is judged again. A rule across
 // nodes checks [After], the tree as the whole transaction would leave it.
 //

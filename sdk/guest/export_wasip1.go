@@ -24,6 +24,9 @@ func validate(request, size int32) int64 { return place(current.validate(lent(re
 //go:wasmexport grove_configure
 func configure(settings, size int32) int64 { return place(current.configure(lent(settings, size))) }
 
+//go:wasmexport grove_declare
+func declare() int64 { return place(registered.declared) }
+
 //go:wasmexport grove_sees_parents
 func seesParents() int32 {
 	if registered.parents {

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/abi"
 )
 
 // registered is what the author's init functions have said. Nothing changes it afterwards.
@@ -11,6 +12,15 @@ var registered struct {
 	validate  func(*sdk.Write) error
 	configure func([]byte) error
 	parents   bool
+	declared  []byte // in the layout of package abi
+}
+
+// Declare registers what the module is, and what it needs. It is called from an init function, once.
+func Declare(declaration sdk.Declaration) {
+	if registered.declared != nil {
+		panic("guest: Declare is called twice")
+	}
+	registered.declared = abi.AppendDeclaration(nil, &declaration)
 }
 
 // Validate registers the function that judges writes. It is called from an init function, once. Nil admits the

@@ -52,11 +52,21 @@ function state(rule) {
     problem && element("span", { class: "error" }, " ", problem), trace(rule.last_trace)];
 }
 
+/** Shows the kind of a rule, and what its module says about itself. */
+function kindOf({ kind, declaration }) {
+  return declaration ? [kind, " ", element("code", { title: declaration.description ?? "" }, `${declaration.name} ${declaration.version}`)] : kind;
+}
+
+/** Shows when a rule was installed or last changed, and by whom. */
+function installation(rule) {
+  return [ago(rule.installed_at), rule.installed_by ? ` by ${rule.installed_by}` : ""];
+}
+
 function ruleTable({ all, missing }) {
   if (all.length === 0) return say("quiet", "There are no rules that you may see. A rule refuses the writes that break a JSON Schema, an expression or a module.");
-  return [listTable("rules", ["name", "kind", "mode", "paths", "checked", "refused", "would refuse", "failures", ""], all, (rule) => [
-    nodeLink(rulePath(rule.name), rule.name), rule.kind, state(rule), element("code", {}, pathsOf(rule)),
-    number(rule.calls), number(rule.denied), number(rule.audited + rule.warned), number(rule.failed), rule.editable && actions(rule)]),
+  return [listTable("rules", ["name", "kind", "mode", "paths", "checked", "refused", "would refuse", "failures", "installed", ""], all, (rule) => [
+    nodeLink(rulePath(rule.name), rule.name), kindOf(rule), state(rule), element("code", {}, pathsOf(rule)),
+    number(rule.calls), number(rule.denied), number(rule.audited + rule.warned), number(rule.failed), installation(rule), rule.editable && actions(rule)]),
   missing.length > 0 ? say("warning", `The numbers lack the writes through ${missing.join(", ")}, which did not answer.`)
     : say("quiet", "The numbers count the writes through all members. A member starts at 0 when it restarts.")];
 }

@@ -52,8 +52,9 @@ func (r Named) ForAuthor() Named {
 }
 
 // KeepMeaning gives a rule from a file the hidden keys of the installed rule, if they then differ at most in the mode. So a
-// file that has not changed changes no verdict. It leaves alone the keys that the file has.
-func (in *Installed) KeepMeaning(r *Named, file map[string]json.RawMessage) {
+// file that has not changed changes no verdict. It leaves alone the keys that the file has. It reports whether the rules are
+// so alike.
+func (in *Installed) KeepMeaning(r *Named, file map[string]json.RawMessage) bool {
 	var was admit.Rule
 	_ = json.Unmarshal(in.Data(r.Name), &was) // a missing or broken rule equals no file
 	kept := r.Rule
@@ -64,8 +65,13 @@ func (in *Installed) KeepMeaning(r *Named, file map[string]json.RawMessage) {
 	if file["strict"] == nil {
 		kept.Strict = was.Strict
 	}
-	data, err := json.Marshal(kept)
-	if err == nil && bytes.Equal(Meaning(data), Meaning(in.Data(r.Name))) {
-		r.Edition, r.Strict, r.Level7Reads = kept.Edition, kept.Strict, kept.Level7Reads
+	if kept.Reads == "" && was.Reads == admit.ReadsNone { // a file without the key has meant that until feature level 9
+		kept.Reads = was.Reads
 	}
+	data, err := json.Marshal(kept)
+	if err != nil || !bytes.Equal(Meaning(data), Meaning(in.Data(r.Name))) {
+		return false
+	}
+	r.Edition, r.Strict, r.Level7Reads, r.Reads = kept.Edition, kept.Strict, kept.Level7Reads, kept.Reads
+	return true
 }

@@ -3,6 +3,8 @@ package control
 import (
 	"math"
 
+	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -11,6 +13,9 @@ import (
 type ReadinessRequest struct {
 	Rules []string `json:"rules"`
 	Zxid  int64    `json:"zxid"` // a member is not ready before it has applied this transaction
+
+	// If Describe is not nil, only the receiving member answers. It tells the feature level, and the origins of these rules.
+	Describe []string `json:"describe,omitzero"`
 }
 
 // Reshape returns the request in its wire form. ZooKeeper takes that for a change of the members, so it has a
@@ -39,4 +44,8 @@ type MemberReadiness struct {
 	State  string `json:"state"`
 	Rule   string `json:"rule,omitempty"`  // that it compiles, or cannot load
 	Error  string `json:"error,omitempty"` // why it cannot
+
+	// The answer to ReadinessRequest.Describe.
+	Level   feature.Level           `json:"level,omitempty"`
+	Origins map[string]admit.Origin `json:"origins,omitempty"`
 }

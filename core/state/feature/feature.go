@@ -142,6 +142,8 @@ const (
 // The features of level 9.
 const (
 	Subscriptions Feature = 9 // the replicated state has durable subscriptions, and the log has records that change them
+
+	Declarations Feature = 9 // every member gives a module what it declares, so its rule can leave out reads and kinds
 )
 
 // Has reports whether a cluster at this level uses a feature.

@@ -1,7 +1,16 @@
 /* Endpoint is a validator under which nodes hold addresses of services. See its README. */
-import { Bytes, Kind, Op, Refusal, configure, judgeEach, lines, refuse } from "../../../sdk/guest/assemblyscript/grove";
+import { Bytes, Kind, Op, Refusal, configure, declareModule, judgeEach, lines, refuse } from "../../../sdk/guest/assemblyscript/grove";
 
-export { grove_abi_v1, grove_alloc, grove_validate, grove_configure } from "../../../sdk/guest/assemblyscript/grove";
+export { grove_abi_v1, grove_alloc, grove_validate, grove_configure, grove_declare } from "../../../sdk/guest/assemblyscript/grove";
+
+declareModule({
+  name: "endpoint",
+  version: "1.0.0",
+  description: "Refuses data that is not host:port.",
+  reads: "none",
+  kinds: ["create", "set"],
+  settingsSchema: `{"type": "string", "description": "The range of ports, in lines such as: least 1024, most 9999"}`,
+});
 
 /* The ports that may be named. */
 let least: i64 = 1;

@@ -1,7 +1,5 @@
 rule:
   paths: ["/jobs/**"]
-  kinds: [create]
-  reads: tree
   settings: most 3
 tree:
   /jobs: ""

@@ -1,6 +1,15 @@
 /* Fanout is a validator under which a node has only so many children. See its README. */
 #include "grove.h"
 
+GROVE_DECLARE(
+	.name = "fanout",
+	.version = "1.0.0",
+	.description = "Refuses more children below a node than allowed.",
+	.reads = "tree",
+	.kinds = "create",
+	.settings_schema = "{\"type\": \"string\", \"description\": \"A line such as: most 1000\"}",
+);
+
 static int64_t most = 1000;
 
 grove_verdict grove_configure_with(grove_bytes settings) {

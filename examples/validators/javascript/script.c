@@ -146,6 +146,15 @@ static grove_verdict refuse_unnamed_state(char *source, size_t size) {
 	return grove_refuse_text(0, GROVE_BAD_ARGUMENTS, &reason);
 }
 
+/* The script decides what it reads and which writes it checks, so its rule says that. */
+GROVE_DECLARE(
+	.name = "javascript",
+	.version = "1.0.0",
+	.description = "Runs the JavaScript in the rule's settings.",
+	.reads = "none",
+	.settings_schema = "{\"type\": \"string\", \"description\": \"A script in JavaScript.\"}",
+);
+
 /* With this export, the server refuses to install a rule without a script. */
 __attribute__((export_name("grove_needs_settings"))) void grove_needs_settings(void) {}
 

@@ -2,10 +2,15 @@
 package main
 
 import (
+	"github.com/grove-coordination/grove/sdk/guest"
 	"github.com/grove-coordination/grove/sdk/validators"
 	"github.com/grove-coordination/grove/sdk/validators/schema"
 )
 
-func init() { validators.Serve(schema.ByPath) }
+func init() {
+	declaration, _ := validators.Declaration("json-schema")
+	guest.Declare(declaration)
+	validators.Serve(schema.ByPath)
+}
 
 func main() {}

@@ -8,6 +8,7 @@ import (
 )
 
 func init() {
+	guest.Declare(sdk.Declaration{Name: "loop", Version: "1.0.0", Description: "Never comes to a verdict.", Reads: "none"})
 	guest.Validate(func(*sdk.Write) error {
 		for {
 		}

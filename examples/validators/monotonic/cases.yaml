@@ -1,6 +1,5 @@
 rule:
   paths: ["/epochs/*"]
-  reads: old
 tree:
   /epochs/a: "41"
   /epochs/text: hello

@@ -1,8 +1,15 @@
 // Owner is the built-in validator owner as a WebAssembly module. See its README.
 package main
 
-import "github.com/grove-coordination/grove/sdk/validators"
+import (
+	"github.com/grove-coordination/grove/sdk/guest"
+	"github.com/grove-coordination/grove/sdk/validators"
+)
 
-func init() { validators.Serve(validators.Owner) }
+func init() {
+	declaration, _ := validators.Declaration("owner")
+	guest.Declare(declaration)
+	validators.Serve(validators.Owner)
+}
 
 func main() {}

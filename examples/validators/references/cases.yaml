@@ -1,6 +1,5 @@
 rule:
   paths: ["/routes/*", "/services/*"]
-  reads: tree
 tree:
   /services: ""
   /services/web: ""

@@ -1,6 +1,5 @@
 rule:
   paths: ["/releases/*"]
-  reads: old
 tree:
   /releases: ""
   /releases/web: 1.9.3

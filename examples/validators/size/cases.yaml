@@ -1,5 +1,4 @@
 rule:
-  reads: tree
   settings: |
     # flags are a word
     /config/flags/*  5

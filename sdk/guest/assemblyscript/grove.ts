@@ -1,8 +1,10 @@
 /**
  * What a validator written in AssemblyScript imports. It registers a function and exports what the host calls:
  *
- *     import { judgeEach, refuse, Op, Refusal } from "./grove";
- *     export { grove_abi_v1, grove_alloc, grove_validate, grove_configure } from "./grove";
+ *     import { declareModule, judgeEach, refuse, Op, Refusal } from "./grove";
+ *     export { grove_abi_v1, grove_alloc, grove_validate, grove_configure, grove_declare } from "./grove";
+ *
+ *     declareModule({ name: "short", version: "1.0.0", reads: "none", kinds: ["create", "set"] });
  *
  *     judgeEach((op: Op): Refusal | null => {
  *       if (op.data.size > 100) return refuse("more than 100 bytes");
@@ -244,10 +246,30 @@ export function refuse(reason: string): Refusal {
   return new Refusal(reason);
 }
 
+/** What a module says about itself. A rule gives the module what it declares, and the server refuses a rule that gives it less. */
+export class Declaration {
+  name: string = "";
+  version: string = "";
+  /** One line that says what the module checks. */
+  description: string = "";
+  /** What it needs besides the write: "none", "old" (the nodes that the write changes) or "tree" (any node). */
+  reads: string = "";
+  /** The writes that it checks: "create", "set", "delete" and "acl". Without kinds, the rule chooses them. */
+  kinds: string[] = [];
+  /** A JSON Schema for the rule's settings. They must be JSON, unless the schema has the type string. */
+  settingsSchema: string = "";
+}
+
 /* What the author has registered. */
+let declared: Declaration | null = null;
 let judging: ((write: Write) => Refusal | null) | null = null;
 let judgingEach: ((op: Op) => Refusal | null) | null = null;
 let configuring: ((settings: Bytes) => Refusal | null) | null = null;
+
+/** Registers what the module is, and what it needs. The module must export grove_declare. */
+export function declareModule(declaration: Declaration): void {
+  declared = declaration;
+}
 
 /** Registers the function that judges writes: null admits. */
 export function judge(f: (write: Write) => Refusal | null): void {
@@ -583,6 +605,24 @@ export function grove_validate(request: usize, size: u32): u64 {
     }
   }
   return 0;
+}
+
+export function grove_declare(): u64 {
+  const d = declared;
+  if (d === null) return 0;
+  const fields = [d.name, d.version, d.description, d.reads, d.kinds.join(","), d.settingsSchema];
+  let size: u32 = 4;
+  for (let i = 0; i < fields.length; i++) size += 4 + String.UTF8.byteLength(fields[i]);
+  const record = heap.alloc(size);
+  store<u32>(record, size);
+  let to = record + 4;
+  for (let i = 0; i < fields.length; i++) {
+    const text = Bytes.of(fields[i]);
+    store<u32>(to, text.size);
+    memory.copy(to + 4, text.at, text.size);
+    to += 4 + text.size;
+  }
+  return ((<u64>record) << 32) | size;
 }
 
 export function grove_configure(settings: usize, size: u32): u64 {

@@ -451,6 +451,27 @@ EXPORT(grove_validate) uint64_t grove_validate(const uint8_t *request, uint32_t 
 	return grove_judge(&write);
 }
 
+uint64_t grove_write_declaration(const grove_declaration *d) {
+	const char *fields[] = {d->name, d->version, d->description, d->reads, d->kinds, d->settings_schema};
+	enum { COUNT = sizeof fields / sizeof *fields };
+	grove_bytes texts[COUNT];
+	uint32_t size = 4;
+	for (uint32_t i = 0; i < COUNT; i++) {
+		texts[i] = grove_string(fields[i] != NULL ? fields[i] : "");
+		size += 4 + texts[i].size;
+	}
+	begin_call();
+	uint8_t *record = take(size);
+	put_u32(record, size);
+	uint8_t *at = record + 4;
+	for (uint32_t i = 0; i < COUNT; i++) {
+		put_u32(at, texts[i].size);
+		memcpy(at + 4, texts[i].at, texts[i].size);
+		at += 4 + texts[i].size;
+	}
+	return (uint64_t)(uintptr_t)record << 32 | size;
+}
+
 EXPORT(grove_configure) uint64_t grove_configure(const uint8_t *settings, uint32_t size) {
 	begin_call();
 	return grove_configure_with((grove_bytes){settings, size});

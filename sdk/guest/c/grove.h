@@ -4,6 +4,8 @@
  *
  *     #include "grove.h"
  *
+ *     GROVE_DECLARE(.name = "short", .version = "1.0.0", .reads = "none", .kinds = "create,set");
+ *
  *     grove_verdict grove_judge(const grove_write *write) {
  *         for (uint32_t i = 0; i < write->op_count; i++)
  *             if (write->ops[i].data.size > 100)
@@ -110,6 +112,26 @@ typedef struct grove_write {
 /* What grove_judge says. */
 typedef uint64_t grove_verdict;
 #define GROVE_ADMIT ((grove_verdict)0)
+
+/* What a module says about itself. A rule gives the module what it declares, and the server refuses a rule that gives it less. */
+typedef struct grove_declaration {
+	const char *name;
+	const char *version;
+	const char *description;     /* one line */
+	const char *reads;           /* besides the write: "none", "old" (the nodes that it changes) or "tree" (any node) */
+	const char *kinds;           /* of create, set, delete and acl, joined by commas; NULL lets the rule choose */
+	const char *settings_schema; /* a JSON Schema, or NULL; the settings must be JSON, unless its type is string */
+} grove_declaration;
+
+/* GROVE_DECLARE takes the fields of a grove_declaration. It stands once in a module, outside of any function. */
+#define GROVE_DECLARE(...) \
+	__attribute__((export_name("grove_declare"))) uint64_t grove_declare(void) { \
+		static const grove_declaration declaration = {__VA_ARGS__}; \
+		return grove_write_declaration(&declaration); \
+	} \
+	uint64_t grove_declare(void)
+
+uint64_t grove_write_declaration(const grove_declaration *declaration);
 
 /* grove_judge is what the author writes. */
 grove_verdict grove_judge(const grove_write *write);

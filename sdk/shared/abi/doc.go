@@ -8,6 +8,7 @@
 //	grove_abi_v1()                               marks a module of this version; it is never called
 //	grove_alloc(size i32) -> i32                 address of a buffer of size bytes, which the host uses until it asks again
 //	grove_validate(request i32, size i32) -> i64 0 accepts the write, else address<<32 | size of a verdict
+//	grove_declare() -> i64                       optional: called before the settings; 0, or address<<32 | size of a declaration
 //	grove_configure(text i32, size i32) -> i64   optional: gets the settings; 0, or a verdict that refuses them
 //	grove_needs_settings()                       optional: a rule without settings is refused; it is never called
 //	grove_sees_parents() -> i32                  optional: called after the settings; 1 asks for the creates of etcd's parents
@@ -66,4 +67,7 @@
 //	acl       size u32, perms u32, scheme bytes, id bytes
 //	verdict   size u32, op u32 (index of the refused operation, from 0), code i32 (-8 bad arguments, -102 not authorized),
 //	          reason bytes (UTF-8)
+//	declaration
+//	          size u32, name bytes, version bytes, description bytes, reads bytes (none, old or tree),
+//	          kinds bytes (of create, set, delete and acl, joined by commas), settings schema bytes (JSON, or empty)
 package abi

@@ -19,6 +19,9 @@ const (
 	ExportInitialize = "_initialize"
 )
 
+// ExportDeclare tells what a module is, and what it needs.
+const ExportDeclare = "grove_declare"
+
 // ExportNeedsSettings marks a module that cannot work without settings.
 const ExportNeedsSettings = "grove_needs_settings"
 

@@ -144,7 +144,12 @@ func (a *application) plan(ctx context.Context, c *client.Client, folder []*file
 	}
 	wanted := make([]rules.Wanted, len(folder))
 	for i, r := range folder {
-		from.KeepMeaning(&r.Named, r.keys)
+		if !from.KeepMeaning(&r.Named, r.keys) {
+			if err := spellOut(ctx, c, &r.Rule, r.Code); err != nil {
+				return nil, fmt.Errorf("%s: %w", r.file, err)
+			}
+			from.KeepMeaning(&r.Named, r.keys)
+		}
 		wanted[i] = r.Wanted
 	}
 	p, err := rules.NewPlan(from, wanted)

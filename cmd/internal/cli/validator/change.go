@@ -54,6 +54,9 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 				if err := addExclusions(fitted, current, exclude); err != nil {
 					return nil, err
 				}
+				if err := fitToModule(ctx, c, fitted, current, m); err != nil {
+					return nil, err
+				}
 				return v.Edit(fitted)(current)
 			}
 			r := candidate{name: name, build: rules.Changed(ctx, c, name, change), module: m, vetting: &v}
@@ -62,10 +65,13 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 					defer noteSlowWrite(env.Out)()
 					return retry.IfLost(ctx, func() error { return rules.Upgrade(ctx, c, name, m, change) })
 				})
-				if err != nil {
-					return err
+				if err == nil {
+					err = awaitModules(ctx, env.Out, c, name)
 				}
-				return awaitModules(ctx, env.Out, c, name)
+				if err == nil && m != nil {
+					noteTreeReads(ctx, env.Out, c, name)
+				}
+				return err
 			})
 		}),
 	}
@@ -151,14 +157,16 @@ func showCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			described := describedRule{r, describe(ctx, c, name).Origins[name]}
 			status, _ := fetchRules(ctx, env, name) // without the admin port, print only the rule
 			if env.Out.JSON {
-				return env.Out.PrintJSON(ruleDetails{r.ForAuthor(), status})
+				return env.Out.PrintJSON(ruleDetails{describedRule{r.ForAuthor(), described.Origin}, status})
 			}
+			r = described.inEffect()
 			for i := range status {
 				r.Reads = status[i].Reads // a validator can need more than its rule says
 			}
-			lines := ruleFields(r)
+			lines := append(ruleFields(r), described.originFields()...)
 			for i := range status {
 				lines = append(lines, statusFields(&status[i])...)
 			}
@@ -169,7 +177,7 @@ func showCommand(env *cli.Env) *cobra.Command {
 
 // ruleDetails holds a rule and, if the admin port answered, its status.
 type ruleDetails struct {
-	rules.Named
+	describedRule
 	Status []admit.RuleStatus `json:"status,omitempty"`
 }
 

@@ -23,7 +23,7 @@ func validatorCommand(env *cli.Env) *cobra.Command {
 		&cobra.Command{Use: "validator", Aliases: []string{"rule"}, Short: "Manage validators, which check writes, and the rules that apply them to paths (alias: rule)"},
 		installCommand(env), upgradeCommand(env), rollbackCommand(env), modeCommand(env), removeCommand(env),
 		applyCommand(env), exportCommand(env), listCommand(env), showCommand(env), statusCommand(env), denialsCommand(env),
-		newCommand(env.Out), testCommand(env.Out), benchCommand(env.Out), scanCommand(env), replayCommand(env),
+		newCommand(env.Out), inspectCommand(env.Out), testCommand(env.Out), benchCommand(env.Out), scanCommand(env), replayCommand(env),
 	))
 }
 
@@ -34,20 +34,26 @@ func listCommand(env *cli.Env) *cobra.Command {
 		Args:  cli.RangeArgs(0, 0),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 			all, err := rules.ReadAll(ctx, c)
-			switch {
-			case err != nil:
+			if err != nil {
 				return err
-			case env.Out.JSON:
-				shown := []rules.Named{}
-				for _, r := range all {
-					shown = append(shown, r.ForAuthor())
-				}
+			}
+			var names []string
+			for _, r := range all {
+				names = append(names, r.Name)
+			}
+			origins := describe(ctx, c, names...).Origins
+			shown := []describedRule{}
+			for _, r := range all {
+				shown = append(shown, describedRule{r.ForAuthor(), origins[r.Name]})
+			}
+			if env.Out.JSON {
 				return env.Out.PrintJSON(shown)
 			}
-			return env.Out.PrintTable("NAME\tMODE\tON ERROR\tPATHS\tKINDS\tMODULE", func(row func(...any)) {
-				for _, r := range all {
-					r = withDefaults(r)
-					row(r.Name, r.Mode, r.OnError, formatPaths(r), formatKinds(r.Kinds), validatorOf(r))
+			return env.Out.PrintTable("NAME\tMODE\tON ERROR\tPATHS\tKINDS\tMODULE\tVERSION\tINSTALLED", func(row func(...any)) {
+				for _, described := range shown {
+					r := described.inEffect()
+					row(r.Name, r.Mode, r.OnError, formatPaths(r), formatKinds(r.Kinds), validatorOf(r),
+						described.version(), described.installation())
 				}
 			})
 		}),

@@ -26,6 +26,12 @@ type installation struct {
 	impact  impactFlags
 }
 
+// These end the descriptions of --reads and --kind.
+const (
+	readsDefault = " (default: what it declares, or else tree)"
+	kindsDefault = " (default: those that the module declares, or else all)"
+)
+
 func installCommand(env *cli.Env) *cobra.Command {
 	var in installation
 	cmd := &cobra.Command{
@@ -56,10 +62,10 @@ func installCommand(env *cli.Env) *cobra.Command {
 	in.source.addFlags(flags, env.Out)
 	flags.StringArrayVar(&in.Paths, "path", nil, "check writes to paths that match `GLOB`, such as '/config/**'; can be repeated")
 	addExcludeFlag(flags, &in.Exclude)
-	flags.StringSliceVar(&in.Kinds, "kind", nil, "check these kinds of writes: create, set, delete, acl (default all)")
+	flags.StringSliceVar(&in.Kinds, "kind", nil, "check these kinds of writes: create, set, delete, acl"+kindsDefault)
 	flags.StringVar((*string)(&in.Mode), "mode", "enforce", "enforce; warn: accept the writes, tell the clients; audit: record refusals, accept the writes; off: do not check")
 	flags.StringVar(&in.OnError, "on-error", "deny", "deny or allow the write when the module fails")
-	flags.StringVar((*string)(&in.Reads), "reads", "none", "what the module sees besides the write: none; old: the nodes that it changes; tree: all nodes")
+	flags.StringVar((*string)(&in.Reads), "reads", "", "what the module sees besides the write: none; old: the nodes that it changes; tree: all nodes"+readsDefault)
 	flags.StringVar((*string)(&in.Super), "super", "judge", "`MODE` for the writes of superusers: 'judge' validates them, 'bypass' accepts and records them")
 	flags.Uint64Var(&in.Fuel, "fuel", 0, "limit of the work for one write; 0: the server's default")
 	flags.Uint64Var(&in.Memory, "memory", 0, "bytes of memory for an instance of the module; 0: the server's default")
@@ -95,8 +101,10 @@ func (in *installation) check() error {
 	errs = append(errs,
 		checkFlagOneOf("mode", string(in.Mode), "enforce", "warn", "audit", "off"),
 		checkFlagOneOf("on-error", in.OnError, "deny", "allow"),
-		checkFlagOneOf("super", string(in.Super), "judge", "bypass"),
-		checkFlagOneOf("reads", string(in.Reads), "none", "old", "tree"))
+		checkFlagOneOf("super", string(in.Super), "judge", "bypass"))
+	if in.source.flags.Changed("reads") {
+		errs = append(errs, checkFlagOneOf("reads", string(in.Reads), "none", "old", "tree"))
+	}
 	for _, err := range errs {
 		if err != nil {
 			return err
@@ -113,6 +121,9 @@ func checkFlagOneOf(flag, value string, words ...string) error {
 }
 
 func install(ctx context.Context, env *cli.Env, in installation) error {
+	if in.source.moduleFile == "" {
+		in.Reads = cmp.Or(in.Reads, admit.ReadsNone)
+	}
 	r, err := in.source.candidate(ctx, in.Rule, &in.vetting)
 	if err != nil {
 		return err
@@ -135,6 +146,9 @@ func (in *installation) commit(ctx context.Context, env *cli.Env, c *client.Clie
 		if err != nil {
 			return err
 		}
+		if err := spellOut(ctx, c, &rule, r.module); err != nil {
+			return err
+		}
 		return retry.IfLost(ctx, func() error { return rules.Install(ctx, c, rules.Named{Name: r.name, Rule: rule}, r.module) })
 	})
 	written()
@@ -145,6 +159,7 @@ func (in *installation) commit(ctx context.Context, env *cli.Env, c *client.Clie
 		if err := awaitModules(ctx, env.Out, c, in.Name); err != nil {
 			return err
 		}
+		noteTreeReads(ctx, env.Out, c, in.Name)
 	}
 	if rules.SpacePrefix(in.Name) != "" { // roles protect it, and no ACL
 		return nil

@@ -50,9 +50,6 @@ func (s *stage) Allowed([]sdk.Identity, *sdk.Op) sdk.Code { return sdk.OK }
 
 // encode is the rule as its node has it.
 func encode(rule admit.Rule) ([]byte, error) {
-	if rule.Reads == "" {
-		rule.Reads = admit.ReadsNone
-	}
 	if rule.Super == "" {
 		rule.Super = admit.SuperJudged
 	}

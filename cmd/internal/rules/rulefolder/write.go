@@ -36,6 +36,10 @@ func Render(name string, data, code []byte) (map[string][]byte, error) {
 	maps.DeleteFunc(keys, func(key string, _ json.RawMessage) bool {
 		return key == "before" || key == "previous" || isHiddenKey(key)
 	})
+	usual := maps.Clone(usual)
+	if keys["module"] != nil {
+		delete(usual, "reads") // without the key, the module decides
+	}
 	for _, key := range slices.Concat(knownKeys, slices.Sorted(maps.Keys(keys))) { // then those of a later release
 		raw := keys[key]
 		if delete(keys, key); slices.Contains([]string{"", "null", `""`, usual[key]}, string(raw)) {

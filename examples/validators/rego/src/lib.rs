@@ -63,7 +63,18 @@ impl Validator for Rego {
     }
 }
 
-grove_guest::validator!(Rego);
+// The policy decides what it reads and which writes it checks, so its rule says that.
+grove_guest::validator!(
+    Rego,
+    grove_guest::Declaration {
+        name: "rego",
+        version: env!("CARGO_PKG_VERSION"),
+        description: "Runs the Rego policy in the rule's settings.",
+        reads: "none",
+        kinds: &[],
+        settings_schema: r#"{"type": "string", "description": "A policy in Rego."}"#,
+    }
+);
 
 /// With this export, the server refuses to install a rule without a policy.
 #[no_mangle]

@@ -1,6 +1,6 @@
 //! Semver is a validator under which nodes hold versions that do not go back. See its README.
 
-use grove_guest::{Kind, Op, Refusal, Settings, Validator};
+use grove_guest::{Declaration, Kind, Op, Refusal, Settings, Validator};
 
 /// What the settings say.
 #[derive(Default)]
@@ -9,7 +9,17 @@ pub struct Semver {
     back: bool,
 }
 
-grove_guest::validator!(Semver);
+grove_guest::validator!(
+    Semver,
+    Declaration {
+        name: "semver",
+        version: env!("CARGO_PKG_VERSION"),
+        description: "Refuses versions that become lower.",
+        reads: "old",
+        kinds: &["create", "set"],
+        settings_schema: r#"{"type": "string", "description": "The line 'back true' allows lower versions."}"#,
+    }
+);
 
 impl Validator for Semver {
     fn configure(&mut self, settings: Settings) -> Result<(), Refusal> {

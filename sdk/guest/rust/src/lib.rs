@@ -1,7 +1,7 @@
 //! What a validator for Grove written in Rust is made with. A validator is a type that judges writes:
 //!
 //! ```
-//! use grove_guest::{Op, Refusal, Validator};
+//! use grove_guest::{Declaration, Op, Refusal, Validator};
 //!
 //! #[derive(Default)]
 //! struct Short;
@@ -15,7 +15,10 @@
 //!     }
 //! }
 //!
-//! grove_guest::validator!(Short);
+//! grove_guest::validator!(
+//!     Short,
+//!     Declaration { name: "short", version: "1.0.0", reads: "none", kinds: &["create", "set"], ..Default::default() }
+//! );
 //! # fn main() {}
 //! ```
 //!
@@ -35,6 +38,7 @@ extern crate alloc;
 #[cfg(feature = "std")]
 extern crate std;
 
+mod declaration;
 mod json;
 mod read;
 mod settings;
@@ -42,6 +46,7 @@ mod text;
 mod validator;
 mod write;
 
+pub use declaration::Declaration;
 pub use json::Json;
 pub use read::read_names;
 pub use settings::{Lines, Settings};
@@ -119,9 +124,21 @@ pub fn before(write: &Write) -> Option<&'static dyn Tree> {
     return after(write);
 }
 
-/// Makes a module of a type that implements [`Validator`]. It stands once in a crate.
+/// Makes a module of a type that implements [`Validator`], and of its [`Declaration`]. It stands once in a crate.
 #[macro_export]
 macro_rules! validator {
+    ($validator:ty, $declaration:expr $(,)?) => {
+        $crate::validator!($validator);
+
+        const _: () = {
+            #[cfg_attr(target_arch = "wasm32", no_mangle)]
+            #[allow(dead_code)]
+            extern "C" fn grove_declare() -> u64 {
+                let record = $crate::Declaration::to_bytes(&$declaration).leak();
+                (record.as_ptr() as u64) << 32 | record.len() as u64
+            }
+        };
+    };
     ($validator:ty) => {
         #[cfg(target_arch = "wasm32")]
         const _: () = {

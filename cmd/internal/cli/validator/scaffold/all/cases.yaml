@@ -2,7 +2,6 @@
 rule:
   paths: ["/words/*"]
   settings: "word hello"
-  # reads: old                 the module also sees the nodes that a write changes; with tree, it sees all nodes
 # tree:                        nodes that exist before each case, with their data
 #   /words/a: hello
 cases:

@@ -1,7 +1,16 @@
 /* Greet is a validator that accepts only data that begins with a given word. README.md explains how to use it. */
-import { Bytes, Kind, Op, Refusal, configure, judgeEach, lines, refuse } from "./grove";
+import { Bytes, Kind, Op, Refusal, configure, declareModule, judgeEach, lines, refuse } from "./grove";
 
-export { grove_abi_v1, grove_alloc, grove_validate, grove_configure } from "./grove";
+export { grove_abi_v1, grove_alloc, grove_validate, grove_configure, grove_declare } from "./grove";
+
+declareModule({
+  name: "greet",
+  version: "0.1.0",
+  description: "Accepts only data that begins with a given word.",
+  reads: "none", // with old, it sees the nodes that a write changes; with tree, all nodes
+  kinds: ["create", "set"],
+  settingsSchema: `{"type": "string", "description": "Lines such as: word hello"}`,
+});
 
 /** The beginning that data must have. The settings replace it. */
 let word = Bytes.of("hello");

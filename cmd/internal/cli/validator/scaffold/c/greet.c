@@ -1,6 +1,15 @@
 /* Greet is a validator that accepts only data that begins with a given word. README.md explains how to use it. */
 #include "grove.h"
 
+GROVE_DECLARE(
+	.name = "greet",
+	.version = "0.1.0",
+	.description = "Accepts only data that begins with a given word.",
+	.reads = "none", /* with old, it sees the nodes that a write changes; with tree, all nodes */
+	.kinds = "create,set",
+	.settings_schema = "{\"type\": \"string\", \"description\": \"Lines such as: word hello\"}",
+);
+
 /* The beginning that data must have, if the settings have one. */
 static grove_bytes configured;
 

@@ -13,6 +13,14 @@ import (
 var word = []byte("hello")
 
 func init() {
+	guest.Declare(sdk.Declaration{
+		Name:           "greet",
+		Version:        "0.1.0",
+		Description:    "Accepts only data that begins with a given word.",
+		Reads:          "none", // with old, it sees the nodes that a write changes; with tree, all nodes
+		Kinds:          []string{"create", "set"},
+		SettingsSchema: `{"type": "string", "description": "Lines such as: word hello"}`,
+	})
 	guest.Configure(configure)
 	guest.ValidateEach(judge)
 }

@@ -1,6 +1,6 @@
 //! Greet is a validator that accepts only data that begins with a given word. README.md explains how to use it.
 
-use grove_guest::{Kind, Op, Refusal, Settings, Validator};
+use grove_guest::{Declaration, Kind, Op, Refusal, Settings, Validator};
 
 /// The settings.
 pub struct Greet {
@@ -8,7 +8,17 @@ pub struct Greet {
     word: Vec<u8>,
 }
 
-grove_guest::validator!(Greet);
+grove_guest::validator!(
+    Greet,
+    Declaration {
+        name: "greet",
+        version: env!("CARGO_PKG_VERSION"),
+        description: "Accepts only data that begins with a given word.",
+        reads: "none", // with old, it sees the nodes that a write changes; with tree, all nodes
+        kinds: &["create", "set"],
+        settings_schema: r#"{"type": "string", "description": "Lines such as: word hello"}"#,
+    }
+);
 
 impl Default for Greet {
     fn default() -> Greet {
