@@ -64,7 +64,7 @@ func TestATraceSaysThatTheRuleLacksReads(t *testing.T) {
 		if !ok {
 			t.Fatalf("case %d does not fail", i)
 		}
-		if strings.Contains(fault.Trace(), "lacks 'reads: tree'") != c.want {
+		if strings.Contains(fault.Trace(), adviceToRead) != c.want {
 			t.Errorf("case %d has the trace %q", i, fault.Trace())
 		}
 	}

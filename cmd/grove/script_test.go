@@ -29,6 +29,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/usercache"
 	"github.com/grove-coordination/grove/cmd/internal/version"
 	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
 	"github.com/grove-coordination/grove/sdk/shared/abi"
 	"github.com/grove-coordination/grove/sdk/shared/simtest"
@@ -178,6 +179,8 @@ func awaitAudited(ts *testscript.TestScript, _ bool, args []string) {
 func TestSimulatedScript(t *testing.T) {
 	modules := clitest.BuildValidators(t, "typed")
 	writeLargeModule(t, filepath.Join(modules, "large.wasm"))
+	writeDeclaredModule(t, filepath.Join(modules, "prices-1.wasm"), "1.0.0", "old")
+	writeDeclaredModule(t, filepath.Join(modules, "prices-2.wasm"), "2.0.0", "tree")
 	files, err := filepath.Glob("testdata/simulated/*.txt")
 	secured, _ := filepath.Glob("testdata/simulated/secured/*.txt") // the pattern is valid
 	if err != nil || len(files) == 0 || len(secured) == 0 {
@@ -204,6 +207,17 @@ func writeLargeModule(t *testing.T, file string) {
 	module.Funcs = append(module.Funcs, wasmtest.Func{Export: abi.ExportConfigure, Sig: "ii:I", Body: wasmtest.I64(0)})
 	module.Segments = [][]byte{make([]byte, 5<<19)}
 	rand.Read(module.Segments[0])
+	if err := os.WriteFile(file, module.Encode(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// writeDeclaredModule writes a version of the module prices, which accepts every write.
+func writeDeclaredModule(t *testing.T, file, version, reads string) {
+	module := wasmtest.Declared(sdk.Declaration{
+		Name: "prices", Version: version, Description: "Checks prices.", Reads: reads, Kinds: []string{"create", "set"},
+		SettingsSchema: `{"properties": {"most": {"type": "integer"}}}`,
+	})
 	if err := os.WriteFile(file, module.Encode(), 0o600); err != nil {
 		t.Fatal(err)
 	}

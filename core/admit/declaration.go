@@ -105,6 +105,7 @@ func (d *Door) checkDeclared(ctx context.Context, rule *Rule, l *loading) error 
 // Origin says what the module of a rule is, and who installed the rule and when. Every change of a rule installs it again.
 type Origin struct {
 	Declaration *sdk.Declaration `json:"declaration,omitempty"`  // of a loaded module, without its settings schema
+	ModuleReads Reads            `json:"module_reads,omitempty"` // what that module sees, if the rule leaves that to the module
 	InstalledBy string           `json:"installed_by,omitempty"` // the logins of the rule's author, or else its address
 	InstalledAt int64            `json:"installed_at,omitempty"` // milliseconds since the Unix epoch
 }
@@ -122,6 +123,9 @@ func (d *Door) Origins(names []string) map[string]Origin {
 
 func (r *active) origin() Origin {
 	origin := Origin{InstalledBy: r.installer(), InstalledAt: r.written}
+	if r.Module != "" && r.Reads == "" && r.done() && r.err == nil {
+		origin.ModuleReads = r.reads()
+	}
 	if declared := r.declaration(); declared != nil {
 		origin.Declaration = new(*declared)
 		origin.Declaration.SettingsSchema = ""

@@ -57,7 +57,7 @@ func TestTrapsHurtNobody(t *testing.T) {
 	w := machine(t, t.TempDir())
 	// Divides by the lowest bit of the data's last byte, which stands nine bytes before the end of the request.
 	trapping := Guest(Code(I32(1), 0x20, 0, 0x20, 1, 0x6a, I32(9), 0x6b, 0x2d, 0, 0, I32(1), 0x71, 0x6d, 0x1a, I64(0)))
-	w.install("traps", `{"module":"`+w.stage(string(trapping.Encode()))+`","paths":["/traps/**"]}`)
+	w.install("traps", `{"module":"`+w.stage(string(trapping.Encode()))+`","paths":["/traps/**"],"reads":"none"}`)
 	w.install("sound", rule(w.stage(string(Guest(I64(0)).Encode())), ""))
 	var group sync.WaitGroup
 	for range 4 {

@@ -157,16 +157,16 @@ func showCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			described := describedRule{r, describe(ctx, c, name).Origins[name]}
+			origin := describe(ctx, c, name).Origins[name]
 			status, _ := fetchRules(ctx, env, name) // without the admin port, print only the rule
 			if env.Out.JSON {
-				return env.Out.PrintJSON(ruleDetails{describedRule{r.ForAuthor(), described.Origin}, status})
+				return env.Out.PrintJSON(ruleDetails{described(r.ForAuthor(), origin), status})
 			}
-			r = described.inEffect()
+			shown := described(r, origin)
 			for i := range status {
-				r.Reads = status[i].Reads // a validator can need more than its rule says
+				shown.Reads = status[i].Reads // a validator can need more than its rule says
 			}
-			lines := append(ruleFields(r), described.originFields()...)
+			lines := append(ruleFields(shown.Named), shown.originFields()...)
 			for i := range status {
 				lines = append(lines, statusFields(&status[i])...)
 			}
@@ -265,6 +265,10 @@ func validatorOf(r rules.Named) string {
 // withDefaults returns the rule with the server's defaults for the values that it leaves out.
 func withDefaults(r rules.Named) rules.Named {
 	r.Mode, r.OnError = cmp.Or(r.Mode, admit.Enforce), cmp.Or(r.OnError, "deny")
-	r.Reads, r.Super = cmp.Or(r.Reads, admit.ReadsNone), cmp.Or(r.Super, admit.SuperJudged)
+	r.Super = cmp.Or(r.Super, admit.SuperJudged)
+	if r.Module != "" {
+		r.Reads = cmp.Or(r.Reads, "what the module needs")
+	}
+	r.Reads = cmp.Or(r.Reads, admit.ReadsNone)
 	return r
 }

@@ -44,16 +44,15 @@ func listCommand(env *cli.Env) *cobra.Command {
 			origins := describe(ctx, c, names...).Origins
 			shown := []describedRule{}
 			for _, r := range all {
-				shown = append(shown, describedRule{r.ForAuthor(), origins[r.Name]})
+				shown = append(shown, described(r.ForAuthor(), origins[r.Name]))
 			}
 			if env.Out.JSON {
 				return env.Out.PrintJSON(shown)
 			}
 			return env.Out.PrintTable("NAME\tMODE\tON ERROR\tPATHS\tKINDS\tMODULE\tVERSION\tINSTALLED", func(row func(...any)) {
-				for _, described := range shown {
-					r := described.inEffect()
-					row(r.Name, r.Mode, r.OnError, formatPaths(r), formatKinds(r.Kinds), validatorOf(r),
-						described.version(), described.installation())
+				for _, each := range shown {
+					r := withDefaults(each.Named)
+					row(r.Name, r.Mode, r.OnError, formatPaths(r), formatKinds(r.Kinds), validatorOf(r), each.version(), each.installation())
 				}
 			})
 		}),

@@ -128,18 +128,13 @@ type describedRule struct {
 	admit.Origin
 }
 
-// inEffect returns the rule with the server's defaults, and with the kinds that its module declares.
-func (r describedRule) inEffect() rules.Named {
-	rule := withDefaults(r.Named)
-	if r.Declaration != nil && len(r.Declaration.Kinds) > 0 && len(r.Kinds) == 0 {
-		rule.Kinds = r.Declaration.Kinds
+// described returns a rule for printing. It has the reads and the kinds that it leaves to its module, if the module is loaded.
+func described(r rules.Named, origin admit.Origin) describedRule {
+	r.Reads = cmp.Or(r.Reads, origin.ModuleReads)
+	if origin.Declaration != nil && len(origin.Declaration.Kinds) > 0 {
+		r.Kinds = origin.Declaration.Kinds
 	}
-	if r.Declaration != nil {
-		rule.Reads = cmp.Or(r.Reads, admit.Reads(r.Declaration.Reads))
-	} else if r.Module != "" {
-		rule.Reads = cmp.Or(r.Reads, admit.ReadsTree)
-	}
-	return rule
+	return describedRule{r, origin}
 }
 
 // version returns the name and the version of the rule's module.
@@ -171,13 +166,11 @@ func (r describedRule) originFields() (lines []field) {
 
 // noteTreeReads tells the user if an installed rule lets its module read the tree, although the user has not asked for that.
 func noteTreeReads(ctx context.Context, out *cli.Output, c *client.Client, name string) {
-	origin, known := describe(ctx, c, name).Origins[name]
-	r, err := rules.Read(ctx, c, name)
-	switch {
-	case err != nil || !known || r.Module == "" || r.Reads != "":
+	switch origin := describe(ctx, c, name).Origins[name]; {
+	case origin.ModuleReads != admit.ReadsTree:
 	case origin.Declaration == nil:
 		fmt.Fprintln(out.Stderr, "note: the module has no declaration, so it may read every node that you may read; --reads limits that")
-	case origin.Declaration.Reads == string(admit.ReadsTree):
+	default:
 		fmt.Fprintln(out.Stderr, "note: the module declares that it reads the tree, so it may read every node that you may read")
 	}
 }
