@@ -117,7 +117,7 @@ func (c client) arm(module []byte, more string, names ...string) {
 		i++
 	}
 	for _, name := range names {
-		c.put(sdk.JoinPath(admit.RulesRoot, name), fmt.Appendf(nil, `{"module":%q,"paths":["/%s/**"]%s}`, digest, name, more))
+		c.put(sdk.JoinPath(admit.RulesRoot, name), fmt.Appendf(nil, `{"module":%q,"paths":["/%s/**"],"reads":"none"%s}`, digest, name, more))
 	}
 }
 

@@ -190,7 +190,7 @@ func rules(s *server, n int) {
 		for j := range 31 {
 			flags = append(flags, fmt.Sprintf("--path=/**/team-%d-*-%d/**", i, j))
 		}
-		s.install(fmt.Sprint("rule-", i), append(flags, "--path=/apps/**")...)
+		s.install(fmt.Sprint("rule-", i), append(flags, "--path=/apps/**", "--reads=none")...)
 	}
 	const writes, path = 1000, "/apps/shop/queue"
 	c := s.dial()

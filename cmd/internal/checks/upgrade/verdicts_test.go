@@ -142,7 +142,7 @@ func storeBanningModule(s *server, rule storedRule) {
 	settings := filepath.Join(kit.bin, "settings")
 	must(s.t, os.WriteFile(settings, []byte(withIdentities.Replace("$JOE")), 0o600))
 	s.command(s.version, "validator", "install", rule.name, "--module", kit.program("ban.wasm"), "--settings", settings,
-		"--path", rule.path(), "--path", rule.path()+"/*")
+		"--path", rule.path(), "--path", rule.path()+"/*", "--reads", "none")
 }
 
 // recordVerdicts returns the verdict of each write of the table.

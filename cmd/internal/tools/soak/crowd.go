@@ -68,7 +68,7 @@ func setUpCrowd(t *trial) (*crowd, error) {
 	c.allowed.Store(&allowance{disruption: mayDisconnectNone, fault: "the start"})
 	commands := [][]string{
 		{"create", "--acl", teams.OpenACL, crowdRoot},
-		{"validator", "install", "crowd", "--module", t.whole.teams.ModuleFile(), "--path", crowdRoot + "/*"},
+		{"validator", "install", "crowd", "--module", t.whole.teams.ModuleFile(), "--reads", "none", "--path", crowdRoot + "/*"},
 	}
 	var logins []client.Credential
 	for i := range crowdAccounts {

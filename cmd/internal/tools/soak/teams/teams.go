@@ -63,7 +63,7 @@ func SetUp(config Config) (*Teams, error) {
 	if err := errors.Join(os.WriteFile(moduleFile, []byte(module), 0o600), os.WriteFile(ts.schemaFile(), []byte(schema), 0o600)); err != nil {
 		return nil, err
 	}
-	if err := ts.run(command{"validator", "install", "size", "--module", moduleFile, "--path", inEverySpace("*")}); err != nil {
+	if err := ts.run(command{"validator", "install", "size", "--module", moduleFile, "--reads", "none", "--path", inEverySpace("*")}); err != nil {
 		return nil, err
 	}
 	if err := ts.run(command{"create", "--acl", "sasl:nobody:cdrwa", PrivateNode, "private"}); err != nil {
