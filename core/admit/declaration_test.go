@@ -25,6 +25,7 @@ func newDeclaring(t *testing.T) *declaring {
 			SettingsSchema: `{"required": ["most"], "properties": {"most": {"enum": [1, "\u001b[2J\u202e"]}}}`},
 		"lines":   {Name: "lines", Version: "1.0.0", Reads: "none", SettingsSchema: `{"type": "string", "pattern": "^[0-9]*$"}`},
 		"fetches": {Name: "fetches", Version: "1.0.0", Reads: "none", SettingsSchema: `{"$ref": "file:///settings.json"}`},
+		"swells":  {Name: "swells", Version: "1.0.0", Reads: "none", SettingsSchema: `{"allOf": [` + strings.Repeat("{},", 20_000) + `{}]}`},
 		"repeats": {Name: "repeats", Version: "1.0.0", Reads: "none", SettingsSchema: `{"pattern": "` + strings.Repeat("a{1000}", 300) + `"}`},
 	}}
 	close(w.compiled)
@@ -93,6 +94,7 @@ func TestARuleThatDoesNotFitTheDeclarationIsRefused(t *testing.T) {
 		{"lines", `,"settings":42`, ""},
 		{"lines", `,"settings":"many"`, "do not fit the module's schema"},
 		{"fetches", ``, "a schema can only refer to itself"},
+		{"swells", ``, "more than 8 MiB of memory"},
 		{"repeats", ``, "with their repeats written out"},
 	} {
 		w := newDeclaring(t)

@@ -9,6 +9,9 @@ import (
 	"github.com/grove-coordination/grove/sdk/validators/schema"
 )
 
+// maxSettingsSchemaMemory limits a compiled settings schema. It is dropped after the check, so no other limit counts it.
+const maxSettingsSchemaMemory = 8 << 20
+
 // SettingsSchema is the compiled schema that a module declares for its settings.
 type SettingsSchema struct {
 	compiled *schema.Schema
@@ -19,6 +22,9 @@ type SettingsSchema struct {
 func CompileSettingsSchema(text string) (*SettingsSchema, error) {
 	s := new(SettingsSchema)
 	err := CheckNew(Rule{Schema: []byte(text)})
+	if err == nil && SchemaMemory(Rule{Schema: []byte(text)}) > maxSettingsSchemaMemory {
+		err = fmt.Errorf("it would take more than %d MiB of memory", maxSettingsSchemaMemory>>20)
+	}
 	if err == nil {
 		s.compiled, err = schema.Compile([]byte(text))
 	}
