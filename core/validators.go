@@ -280,7 +280,8 @@ func (r ruleReadiness) handle(ctx context.Context, by sdk.Operator, request Read
 
 // describe returns the feature level, and the origins of those of the named rules that a client may read.
 func (r ruleReadiness) describe(who []sdk.Identity, names []string) MemberReadiness {
-	answer := MemberReadiness{Member: r.id, Origins: r.door.Origins(r.readable(who, names))}
+	answer := MemberReadiness{Member: r.id}
+	answer.Origins, _ = json.Marshal(r.door.Origins(r.readable(who, names))) // texts and numbers cannot fail
 	r.store.View(func(s *fsm.State) { answer.Level = s.Level })
 	return answer
 }

@@ -6,8 +6,8 @@
 // An [Engine] compiles modules. Package fuel first adds instructions that count what the module executes, and lowers the
 // maximum of its memory to the limit. Before any code of the module runs, its exports and imports are checked against
 // package abi. Engine.Load refuses a module that does not compile, lacks an export, imports an unknown function or refuses
-// its settings. The error is one line with the reason. A module's declaration is checked when it starts; package admit compares
-// it with the rule.
+// its settings. The error is one line with the reason. A module's declaration is checked when it starts; package admit
+// compares it with the rule.
 //
 // Compiled code is kept in Config.CacheDir between starts: the newest 512 files, two for each module, and at most 512 MiB of
 // them. A lost or damaged folder only costs time.

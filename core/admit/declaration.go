@@ -35,8 +35,8 @@ func (r Reads) covers(needed Reads) bool {
 	return slices.Index(order, r) >= slices.Index(order, needed)
 }
 
-// readsOfModule returns what a module sees under a rule with these reads, which are "" if the rule has none. A module without
-// a declaration may need anything, and could accept a write unchecked if it got less.
+// readsOfModule returns what a module sees under a rule with these reads, which are "" if the rule has none. A module
+// without a declaration may need anything, and could accept a write unchecked if it got less.
 func readsOfModule(given Reads, declared *sdk.Declaration) Reads {
 	if declared == nil {
 		return cmp.Or(given, ReadsTree)
@@ -47,8 +47,8 @@ func readsOfModule(given Reads, declared *sdk.Declaration) Reads {
 	return Reads(declared.Reads)
 }
 
-// hasKind reports whether the rule judges a kind of write. A module sees only the kinds that it declares. Until it is loaded,
-// the rule's own kinds count.
+// hasKind reports whether the rule judges a kind of write. A module sees only the kinds that it declares. Until it is
+// loaded, the rule's own kinds count.
 func (r *Rule) hasKind(kind string) bool {
 	declared := r.inForce.declaration()
 	return includesKind(r.Kinds, kind) && (declared == nil || includesKind(declared.Kinds, kind))
@@ -72,8 +72,8 @@ func checkNeeds(rule *Rule, declared *sdk.Declaration) error {
 	return nil
 }
 
-// checkDeclared refuses a new rule that does not fit the declaration of its module, whose loading has ended. If the module has
-// not started, its schema may still name a mistake in the settings. A rule can always be turned off.
+// checkDeclared refuses a new rule that does not fit the declaration of its module, whose loading has ended. If the module
+// has not started, its schema may still name a mistake in the settings. A rule can always be turned off.
 func (d *Door) checkDeclared(ctx context.Context, rule *Rule, l *loading) error {
 	declared := l.declaration()
 	if failed, ok := errors.AsType[interface {

@@ -1,9 +1,9 @@
 package control
 
 import (
+	"encoding/json"
 	"math"
 
-	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -46,6 +46,6 @@ type MemberReadiness struct {
 	Error  string `json:"error,omitempty"` // why it cannot
 
 	// The answer to ReadinessRequest.Describe.
-	Level   feature.Level           `json:"level,omitempty"`
-	Origins map[string]admit.Origin `json:"origins,omitempty"`
+	Level   feature.Level   `json:"level,omitempty"`
+	Origins json.RawMessage `json:"origins,omitempty"` // an admit.Origin for each rule, by name
 }

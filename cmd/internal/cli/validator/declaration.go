@@ -109,15 +109,21 @@ func formatSettingsSchema(schema string) string {
 // describeWait limits the wait for a description, without which every command can do its work.
 const describeWait = 5 * time.Second
 
+// description holds what a member tells about its cluster and some rules.
+type description struct {
+	Level   feature.Level
+	Origins map[string]admit.Origin
+}
+
 // describe asks the member of the session about the named rules. The description is empty if the member does not give one.
-func describe(ctx context.Context, c *client.Client, names ...string) core.MemberReadiness {
+func describe(ctx context.Context, c *client.Client, names ...string) description {
 	defer timeout.Pause(ctx)()
 	ctx, cancel := context.WithTimeout(ctx, describeWait)
 	defer cancel()
-	var members []core.MemberReadiness
+	var members []description
 	reply, _, err := c.Reconfig(ctx, core.ReadinessRequest{Describe: append([]string{}, names...)}.Reshape())
 	if err != nil || json.Unmarshal([]byte(reply), &members) != nil || len(members) == 0 {
-		return core.MemberReadiness{}
+		return description{}
 	}
 	return members[0]
 }
@@ -128,7 +134,7 @@ type describedRule struct {
 	admit.Origin
 }
 
-// described returns a rule for printing. It has the reads and the kinds that it leaves to its module, if the module is loaded.
+// described returns a rule for printing, with the reads and the kinds that it leaves to its loaded module.
 func described(r rules.Named, origin admit.Origin) describedRule {
 	r.Reads = cmp.Or(r.Reads, origin.ModuleReads)
 	if origin.Declaration != nil && len(r.Kinds) == 0 {
