@@ -90,12 +90,12 @@ type active struct {
 	counts   counters
 	breaker  *breaker
 	trouble  *trouble
-	weakness func() (text string, strict bool) // see Rule.firstWeakness
+	weakness func() weakReport // see Rule.firstWeakness
 	traits   traits
 
 	definition string // see definitionOf
 
-	schemaMemory func() int64 // see native.SchemaMemory
+	ruleMemory func() int64 // see native.Memory
 }
 
 // reader is a validator that says itself what it must see besides the write: none, old or tree.
@@ -290,7 +290,7 @@ func (d *Door) activate(set *ruleset, name string, node ruleNode, author fsm.Aut
 	r := &active{
 		Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker), trouble: new(trouble),
 		weakness: rule.firstWeakness(), traits: traitsOf(rule), definition: definitionOf(*rule, node.created),
-		schemaMemory: rule.schemaMemory(), written: node.written,
+		ruleMemory: rule.ruleMemory(), written: node.written,
 	}
 	if err != nil {
 		r.loading = broken(err)

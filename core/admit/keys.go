@@ -51,7 +51,7 @@ func (d *Door) tellOfKeys(r *active, who []sdk.Identity, status *RuleStatus) {
 	status.Outdated = r.outdated(r.traits.usage, roots)
 	forgotten := d.forgottenRoot(r.Rule, who, roots, false)
 	if forgotten != "" {
-		status.Weak, status.Upgradable = forgotten, false
+		status.Weak, status.Upgradable, status.Accepted = forgotten, false, false
 	}
 }
 

@@ -42,9 +42,9 @@ func TestAStoredRuleWithAZoneOfTheMachineIsWeak(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			text, strict := r.firstWeakness()()
-			if strings.Contains(text, zone+`" is no time zone`) != weak || strict {
-				t.Errorf("%s with %s: %q, %v", keys, zone, text, strict)
+			report := r.firstWeakness()()
+			if strings.Contains(report.text, zone+`" is no time zone`) != weak || report.upgradable || report.accepted {
+				t.Errorf("%s with %s: %+v", keys, zone, report)
 			}
 		}
 	}

@@ -29,15 +29,15 @@ func (r *Rule) FormatOfNodes(sample func() [][]byte) string {
 	return ""
 }
 
-// maxSmallSchema is the memory up to which a schema is kept as a candidate, which no limit counts.
-const maxSmallSchema = 256 << 10
+// maxSmallRule is the memory up to which a rule is kept as a candidate, which no limit counts.
+const maxSmallRule = 256 << 10
 
-// tryNative compiles a rule without a module. Large schemas take turns, and are compiled again when they come into force.
+// tryNative compiles a rule without a module. Large rules take turns, and are compiled again when they come into force.
 func (d *Door) tryNative(ctx context.Context, rule *Rule) error {
 	if err := native.CheckNew(rule.native()); err != nil {
 		return err
 	}
-	if native.SchemaMemory(rule.native()) <= maxSmallSchema {
+	if native.Memory(rule.native()) <= maxSmallRule {
 		return d.candidate(rule).await(ctx, checkWait)
 	}
 	slot := d.slotsOf(rule).forSchemas
@@ -51,34 +51,34 @@ func (d *Door) tryNative(ctx context.Context, rule *Rule) error {
 	return err
 }
 
-// schemaMemory returns a function that measures the rule's schemas at its first call.
-func (r *Rule) schemaMemory() func() int64 {
-	return sync.OnceValue(func() int64 { return native.SchemaMemory(r.native()) })
+// ruleMemory returns a function that estimates the rule's memory at its first call.
+func (r *Rule) ruleMemory() func() int64 {
+	return sync.OnceValue(func() int64 { return native.Memory(r.native()) })
 }
 
-// schemaShare is the part of the smallest memory limit that all schemas can take. A space can take half of that.
-const schemaShare = 8
+// ruleShare is the part of the smallest memory limit for all rules without a module. A space can take half of that.
+const ruleShare = 8
 
-// checkSchemas calls checkSchemaMemory for a client that may write the rules. checkOp refuses any other client.
+// checkSchemas calls checkRuleMemory for a client that may write the rules. checkOp refuses any other client.
 func (d *Door) checkSchemas(set *ruleset, who []sdk.Identity, ops []sdk.Op) (at int, err error) {
 	if slices.ContainsFunc(ops, func(op sdk.Op) bool { return makesRule(&op) && d.cfg.Nodes.Allowed(who, &op) != sdk.OK }) {
 		return 0, nil
 	}
 	total := int64(math.MaxInt64)
 	if d.cfg.Memory != nil && d.cfg.Memory.SmallestLimit() > 0 {
-		total = d.cfg.Memory.SmallestLimit() / schemaShare
+		total = d.cfg.Memory.SmallestLimit() / ruleShare
 	}
-	return checkSchemaMemory(set, ops, total)
+	return checkRuleMemory(set, ops, total)
 }
 
-// checkSchemaMemory refuses the operations if they make the compiled schemas of a space, or all, grow beyond their limit.
-func checkSchemaMemory(set *ruleset, ops []sdk.Op, total int64) (at int, err error) {
+// checkRuleMemory refuses the operations if they make the compiled rules of a space, or all, grow beyond their limit.
+func checkRuleMemory(set *ruleset, ops []sdk.Op, total int64) (at int, err error) {
 	written := map[string]int64{} // the memory of the rules by their paths
 	for i := range ops {
 		if op := &ops[i]; parent(op.Path) == RulesRoot && (storesData(op) || op.Kind == sdk.OpDelete) {
 			var r Rule
-			_ = json.Unmarshal(op.Data, &r) // a delete leaves no schema
-			at, written[op.Path] = i, native.SchemaMemory(r.native())
+			_ = json.Unmarshal(op.Data, &r) // a delete leaves no rule
+			at, written[op.Path] = i, native.Memory(r.native())
 		}
 	}
 	var all, allGrowth int64
@@ -91,22 +91,22 @@ func checkSchemaMemory(set *ruleset, ops []sdk.Op, total int64) (at int, err err
 	for space, scope := range set.scopes {
 		for _, r := range scope.rules {
 			if _, replaced := written[sdk.JoinPath(RulesRoot, r.Name)]; replaced {
-				growth[space] -= r.schemaMemory()
-				allGrowth -= r.schemaMemory()
+				growth[space] -= r.ruleMemory()
+				allGrowth -= r.ruleMemory()
 			} else {
-				after[space] += r.schemaMemory()
-				all += r.schemaMemory()
+				after[space] += r.ruleMemory()
+				all += r.ruleMemory()
 			}
 		}
 	}
 	for _, space := range slices.Sorted(maps.Keys(growth)) {
 		if limit := min(maxSpaceMemory, total/2); space != "" && after[space] > limit && growth[space] > 0 {
-			return at, fmt.Errorf("the schemas of the space %s would take %d MiB of memory, and at most %d MiB are allowed: remove a rule",
+			return at, fmt.Errorf("the rules of the space %s would take %d MiB of memory, and at most %d MiB are allowed: remove a rule",
 				space, after[space]>>20, limit>>20)
 		}
 	}
 	if all > total && allGrowth > 0 {
-		return at, fmt.Errorf("the schemas of all rules would take more than %d MiB of memory: remove a rule, or give the members more memory",
+		return at, fmt.Errorf("all rules would take more than %d MiB of memory: remove a rule, or give the members more memory",
 			total>>20)
 	}
 	return 0, nil

@@ -12,7 +12,7 @@ func TestTheSchemasOfASpaceHaveALimitOfMemory(t *testing.T) {
 	large := `{"allOf": [` + strings.Repeat("{},", 24_000) + `{}]}`
 	rule := func(name string) *active {
 		r := &Rule{Name: name, Schema: []byte(large)}
-		return &active{Rule: r, schemaMemory: r.schemaMemory()}
+		return &active{Rule: r, ruleMemory: r.ruleMemory()}
 	}
 	write := func(kind sdk.OpKind, name string) sdk.Op {
 		if kind == sdk.OpDelete {
@@ -35,12 +35,12 @@ func TestTheSchemasOfASpaceHaveALimitOfMemory(t *testing.T) {
 		{[]sdk.Op{write(sdk.OpSetData, "old:a")}, false},
 		{[]sdk.Op{write(sdk.OpCreate, "new:a"), write(sdk.OpCreate, "new:b"), write(sdk.OpCreate, "new:c")}, true},
 	} {
-		if _, err := checkSchemaMemory(set, test.ops, 1<<30); (err != nil) != test.refused {
+		if _, err := checkRuleMemory(set, test.ops, 1<<30); (err != nil) != test.refused {
 			t.Errorf("write %d: %v", i, err)
 		}
 	}
 	for _, name := range []string{"new:a", "global"} {
-		if _, err := checkSchemaMemory(set, []sdk.Op{write(sdk.OpCreate, name)}, 128<<20); err == nil || !strings.Contains(err.Error(), "all rules") {
+		if _, err := checkRuleMemory(set, []sdk.Op{write(sdk.OpCreate, name)}, 128<<20); err == nil || !strings.Contains(err.Error(), "all rules") {
 			t.Errorf("%s beyond the limit of all schemas: %v", name, err)
 		}
 	}

@@ -1,7 +1,6 @@
 package admit
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -32,6 +31,7 @@ type RuleStatus struct {
 
 	Weak       string `json:"weak,omitempty"`       // how the rule checks less than it seems to
 	Upgradable bool   `json:"upgradable,omitempty"` // 'grove validator upgrade NAME' would end that
+	Accepted   bool   `json:"accepted,omitempty"`   // the author has accepted that with --allow-weak
 	Outdated   string `json:"outdated,omitempty"`   // see Rule.Outdated
 
 	Calls    int64            `json:"calls"`    // writes that it was asked about
@@ -89,8 +89,9 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 		}
 		status := r.status(time.Now())
 		if status.Ready {
-			hidden := d.hiddenHash(r)
-			status.Weak, status.Upgradable = cmp.Or(hidden, status.Weak), status.Upgradable && hidden == ""
+			if hidden := d.hiddenHash(r); hidden != "" {
+				status.Weak, status.Upgradable, status.Accepted = hidden, false, false
+			}
 			d.tellOfKeys(r, who, &status)
 		}
 		if r.space == "" && len(set.spaces) > 0 && !sdk.IsSuper(who) || r.space != "" && !d.mayReadAll(who, r.within) {
@@ -149,7 +150,8 @@ func (r *active) tellModule(status *RuleStatus) {
 		status.Error = r.err.Error()
 		return
 	}
-	status.Weak, status.Upgradable = r.weakness()
+	weak := r.weakness()
+	status.Weak, status.Upgradable, status.Accepted = weak.text, weak.upgradable, weak.accepted
 	if v, ok := r.validator.(sized); ok {
 		status.Instances, status.Memory = v.Instances()
 	}

@@ -2,7 +2,7 @@ package admit
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 	"sync"
 
 	"github.com/grove-coordination/grove/core/admit/native"
@@ -28,35 +28,36 @@ func (r *Rule) Weaknesses() (always, unlessStrict []string) {
 	return report.Always, report.UnlessStrict
 }
 
-// firstWeakness returns a function that describes a weakness of the rule, or returns "". It searches at its first call.
-// Strict reports that the key strict would end all of them.
-func (r *Rule) firstWeakness() func() (text string, strict bool) {
-	return sync.OnceValues(func() (string, bool) {
-		all, unlessStrict := r.Weaknesses()
-		// A stored rule can name a zone that a new one cannot.
-		all = append(weakness.Zones(weakness.Rule{Schema: r.Schema, Expressions: r.expressions()}), all...)
-		strict := len(all) == 0
-		if !r.Strict {
-			all = append(all, unlessStrict...)
-		}
-		switch len(all) {
-		case 0:
-			return "", false
-		case 1:
-			return all[0], strict
-		}
-		return fmt.Sprintf("%s (and %d more)", all[0], len(all)-1), strict
-	})
+// weakReport describes the weaknesses of a rule in force.
+type weakReport struct {
+	text       string // "" for none
+	upgradable bool   // the key strict would end all of them
+	accepted   bool   // the author has accepted all of them
 }
 
-// HasBrokenValidations reports whether the server would refuse the rule for the x-kubernetes-validations in its schema.
-func (r *Rule) HasBrokenValidations() bool {
-	const keyword = "x-kubernetes-validations"
-	if !strings.Contains(string(r.Schema), keyword) {
-		return false
-	}
-	_, err := native.Load(r.native())
-	return err != nil && strings.Contains(err.Error(), keyword)
+// firstWeakness returns a function that describes a weakness of the rule. It searches at its first call.
+//
+// Only the commands write the key edition, and they store a weak rule only with --allow-weak. So that key proves the
+// author's consent, unless the rule lacks what the commands would have added or names a zone that they refuse.
+func (r *Rule) firstWeakness() func() weakReport {
+	return sync.OnceValue(func() weakReport {
+		always, unlessStrict := r.Weaknesses()
+		if r.Strict {
+			unlessStrict = nil
+		}
+		zones := weakness.Zones(weakness.Rule{Schema: r.Schema, Expressions: r.expressions()})
+		report := weakReport{upgradable: len(zones)+len(always) == 0}
+		all := slices.Concat(zones, always, unlessStrict)
+		if len(all) == 0 {
+			return weakReport{}
+		}
+		report.text = all[0]
+		if len(all) > 1 {
+			report.text = fmt.Sprintf("%s (and %d more)", all[0], len(all)-1)
+		}
+		report.accepted = r.isEdition2() && len(all) == len(always)
+		return report
+	})
 }
 
 // Mismatches returns one line for each name or type in the rule that data of its format never has. Unlike

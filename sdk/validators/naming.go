@@ -3,10 +3,10 @@ package validators
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/pattern"
 )
 
 const (
@@ -17,11 +17,11 @@ const (
 // Naming returns a validator under which the name of a new node must match the regular expression in the settings. Without
 // settings, names must be labels of the DNS.
 func Naming(settings []byte) (Validator, error) {
-	pattern, err := namePattern(settings)
+	source, err := namePattern(settings)
 	if err != nil {
 		return Validator{}, err
 	}
-	names, err := regexp.Compile("^(?:" + pattern + ")$")
+	names, err := pattern.Compile("^(?:" + source + ")$")
 	return Validator{Reads: "none", Parents: true, Judge: Each(func(op *sdk.WriteOp) string {
 		_, name := sdk.SplitPath(op.Path)
 		if op.Mode.Sequential() {

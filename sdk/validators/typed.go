@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/pattern"
 )
 
 // Typed returns a validator that checks the type of data. Each line of the settings has a pattern and a type. Without
@@ -88,7 +88,7 @@ func parseRule(fields []string) (rule, error) {
 
 // parseMatch makes a rule for text that a regular expression matches as a whole.
 func parseMatch(glob sdk.Glob, expression string) (rule, error) {
-	compiled, err := regexp.Compile("^(?:" + expression + ")$")
+	compiled, err := pattern.Compile("^(?:" + expression + ")$")
 	if err != nil {
 		return rule{}, fmt.Errorf("%q is no regular expression", expression)
 	}

@@ -22,7 +22,7 @@ func (p *Probe) NameRules(readable []Rule) {
 	var named []Rule
 	for _, r := range readable {
 		weak := slices.IndexFunc(p.Rules, func(v Rule) bool { return v.Weak != "" && v.mayBe(r.Name) })
-		if r.Weak != "" && weak >= 0 {
+		if r.Weak != "" && !r.Accepted && weak >= 0 {
 			p.Rules[weak].Weak = ""
 			named = append(named, Rule{Name: r.Name, Weak: r.Weak, Upgradable: r.Upgradable})
 		}

@@ -65,6 +65,7 @@ type Rule struct {
 	LastFault   string `json:"last_fault,omitempty"`
 	Weak        string `json:"weak,omitempty"`
 	Upgradable  bool   `json:"upgradable,omitempty"`
+	Accepted    bool   `json:"accepted,omitempty"` // the author has accepted Weak; vitals leave those weaknesses out
 	Failing     bool   `json:"failing,omitempty"`
 	NearLimit   string `json:"near_limit,omitempty"`
 

@@ -103,15 +103,11 @@ func (v *Vetting) Accept(r *admit.Rule) error {
 
 // Check gives a rule the meaning of every new rule, and remembers its weaknesses.
 func (v *Vetting) Check(r *admit.Rule) {
-	enforced := r.Strict // a typing error must not switch off what a rule has enforced
 	Renew(r)
 	setEdition(r, cmp.Or(v.Edition, r.Edition))
 	v.Warnings, v.last = nil, r
-	switch {
-	case !v.AllowWeak:
+	if !v.AllowWeak {
 		v.Warnings = doubts(r)
-	case !enforced && r.HasBrokenValidations():
-		r.Strict = false // the rest of the schema still holds
 	}
 }
 

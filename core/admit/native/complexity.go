@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core/admit/native/expression"
+	"github.com/grove-coordination/grove/sdk/shared/pattern"
 	"github.com/grove-coordination/grove/sdk/validators/schema"
 )
 
@@ -22,8 +23,8 @@ const (
 	maxPatternSteps = 200_000
 )
 
-// CheckNew refuses a rule that would take too long to compile, or that names a wrong time zone. It is for new rules: those
-// in force stay in force. It leaves other mistakes to [Load].
+// CheckNew refuses a rule that would take too much time or memory to compile, or that names a wrong time zone. It is for
+// new rules: those in force stay in force. It leaves other mistakes to [Load].
 func CheckNew(r Rule) error {
 	if r.CEL != "" {
 		if err := expression.CheckTypes(r.CEL); err != nil {
@@ -36,6 +37,8 @@ func CheckNew(r Rule) error {
 		}
 	}
 	switch size := sizeOf(r); {
+	case size.patternError != nil:
+		return fmt.Errorf("schema: %w", size.patternError)
 	case size.parts > maxSchemaParts:
 		return fmt.Errorf("schema: it has %d objects, lists and booleans, and at most %d are allowed: split it into several rules", size.parts, maxSchemaParts)
 	case len(size.targets) > maxOtherTargets:
@@ -44,17 +47,24 @@ func CheckNew(r Rule) error {
 		return fmt.Errorf("schema: the paths of its parts have more than %d MiB together: use shorter names", maxPathBytes>>20)
 	case size.patternSteps > maxPatternSteps:
 		return fmt.Errorf("schema: its regular expressions are longer than %d with their repeats written out: use maxLength", maxPatternSteps)
+	case memoryOf(r, size) > maxMemory:
+		return fmt.Errorf("the rule would take more than %d MiB of memory: use fewer or shorter expressions and patterns", maxMemory>>20)
 	}
 	return nil
 }
 
-// schemaSize measures what makes a schema slow to compile.
+// schemaSize measures what makes a schema slow to compile, or large.
 type schemaSize struct {
 	bytes        int             // of its text
 	parts        int             // objects, lists and booleans
 	pathBytes    int             // of their paths
 	patternSteps int             // of its regular expressions
 	targets      map[string]bool // of references outside $defs and definitions
+
+	scalars      int             // the values that are no parts
+	patternBytes int             // of its compiled regular expressions
+	patternError error           // a regular expression is too large to parse
+	expressions  map[string]bool // in x-kubernetes-validations
 }
 
 func sizeOf(r Rule) *schemaSize {
@@ -63,15 +73,11 @@ func sizeOf(r Rule) *schemaSize {
 		text = r.Settings
 	}
 	document, _ := schema.ParseJSON(text)
-	size := &schemaSize{targets: make(map[string]bool), bytes: len(text)}
-	size.add(document, 0)
+	size := &schemaSize{targets: map[string]bool{}, expressions: map[string]bool{}, bytes: len(text)}
+	if document != nil {
+		size.add(document, 0)
+	}
 	return size
-}
-
-// SchemaMemory estimates the bytes that the compiled schemas of a rule keep.
-func SchemaMemory(r Rule) int64 {
-	s := sizeOf(r)
-	return int64(1000*s.parts + 2*s.pathBytes + 100*s.patternSteps + s.bytes)
 }
 
 // add measures a value whose path has so many bytes.
@@ -87,27 +93,36 @@ func (s *schemaSize) add(value any, path int) {
 		if _, to, ok := strings.Cut(ref, "#/"); ok && !strings.HasPrefix(to, "$defs/") && !strings.HasPrefix(to, "definitions/") {
 			s.targets[ref] = true
 		}
-		if pattern, ok := value["pattern"].(string); ok {
-			s.addPattern(pattern)
+		for _, key := range []string{"rule", "messageExpression"} {
+			if text, ok := value[key].(string); ok {
+				s.expressions[text] = true
+			}
+		}
+		if source, ok := value["pattern"].(string); ok {
+			s.addPattern(source)
 		}
 		patterns, _ := value["patternProperties"].(map[string]any)
-		for pattern := range patterns {
-			s.addPattern(pattern)
+		for source := range patterns {
+			s.addPattern(source)
 		}
 		for key, item := range value {
 			s.add(item, path+1+len(key))
 		}
 	default:
+		s.scalars++
 		return
 	}
 	s.parts, s.pathBytes = s.parts+1, s.pathBytes+path
 }
 
-func (s *schemaSize) addPattern(pattern string) {
-	if s.patternSteps > maxPatternSteps {
+func (s *schemaSize) addPattern(source string) {
+	if s.patternSteps > maxPatternSteps || s.patternBytes > maxMemory {
 		return
 	}
-	if parsed, err := syntax.Parse(pattern, syntax.Perl); err == nil {
+	s.patternBytes += schema.PatternMemory(source)
+	if _, err := pattern.CheckClasses(source); err != nil {
+		s.patternError = err
+	} else if parsed, err := syntax.Parse(source, syntax.Perl); err == nil {
 		s.patternSteps += steps(parsed)
 	}
 }

@@ -78,6 +78,9 @@ func asResource(value any, keywords map[string]any, isRoot bool, room *int) any 
 		keepsAll := keywords == nil || keywords["x-kubernetes-preserve-unknown-fields"] == true || keywords["additionalProperties"] != nil
 		isResource := isRoot || keywords["x-kubernetes-embedded-resource"] == true
 		for name, item := range value {
+			if text, _ := item.(string); isResource && !isRoot && text == "" && (name == "apiVersion" || name == "kind") {
+				continue // an embedded resource needs both as texts, so the schema reports the field as missing
+			}
 			field, known := properties[name].(map[string]any)
 			if !known {
 				field, _ = keywords["additionalProperties"].(map[string]any)

@@ -60,6 +60,39 @@ properties:
 	})
 }
 
+// The verdicts are those of kube-apiserver 1.34.
+func TestARuleFromACRDTreatsNullAsKubernetesDoes(t *testing.T) {
+	const probe = `
+type: object
+properties:
+  pair:
+    type: object
+    properties: {a: &text {type: string, nullable: true, default: x}}
+    RULES: [{rule: "!has(self.a) || self.a == 'x'", message: not x}]
+  need: {type: object, properties: {a: *text}, RULES: [{rule: has(self.a), message: no a}]}
+  fixed: {type: object, properties: {a: {type: string, nullable: true}}, RULES: [{rule: self == oldSelf, message: fixed}]}
+  labels: {type: object, additionalProperties: *text, RULES: [{rule: "'a' in self", message: no a}]}
+  choice: {type: string, nullable: true, enum: [x, null]}
+  inner: {type: object, x-kubernetes-embedded-resource: true, x-kubernetes-preserve-unknown-fields: true}`
+	rule, plain := crd(t, "x-grove-crd: true"+probe), crd(t, probe)
+	checkVerdicts(t, []verdictTest{
+		{rule, create(`{"pair": {"a": null}}`), ""},
+		{rule, create(`{"pair": {"a": "y"}}`), "not x"},
+		{rule, create(`{"need": {}}`), ""},
+		{rule, create(`{"need": {"a": null}}`), "no a"},
+		{rule, set(`{"fixed": {"a": null}}`, `{"fixed": {"a": null}}`), ""},
+		{rule, set(`{"fixed": {}}`, `{"fixed": {"a": null}}`), "fixed"},
+		{rule, create(`{"labels": {"a": null}}`), ""},
+		{rule, create(`{"choice": "x"}`), ""},
+		{rule, create(`{"choice": null}`), "/choice"},
+		{rule, create(`{"inner": {"apiVersion": "v1", "kind": "Pod"}}`), ""},
+		{rule, create(`{"inner": {"apiVersion": null, "kind": "Pod"}}`), "apiVersion"},
+
+		{plain, create(`{"need": {"a": null}}`), ""},
+		{plain, create(`{"choice": null}`), ""},
+	})
+}
+
 func repeatedList(item string, count int) string {
 	return "[" + strings.Repeat(item+",", count-1) + item + "]"
 }

@@ -23,15 +23,11 @@ func LoadWithDefaults(r Rule) (sdk.Validator, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := r.compileSchema()
-	if err != nil {
-		return nil, fmt.Errorf("schema: %w", err)
-	}
+	v := loaded.(*validator)
 	f := &filler{parse: document.Parser(r.Format), fuel: cmp.Or(r.Fuel, schema.DefaultFuel)}
-	if f.defaults, err = s.Defaults(); err != nil {
+	if f.defaults, err = v.schema.Defaults(); err != nil {
 		return nil, fmt.Errorf("defaults: %w", err)
 	}
-	v := loaded.(*validator)
 	judge := v.judge
 	v.judge = func(write *sdk.Write) (uint64, error) {
 		if write.Filling {

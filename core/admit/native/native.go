@@ -72,7 +72,8 @@ type validator struct {
 	judge judgeFunc
 
 	judgesWith []func(parseFunc) judgeFunc // the parts of judge that can refuse, for any parser
-	memory     uint64                      // estimated bytes of the compiled schema
+	memory     uint64                      // see Memory
+	schema     *schema.Schema              // nil for none
 
 	format document.Format
 	parse  parseFunc // the format's own; nil: the validator compares no readers
@@ -113,7 +114,7 @@ func Load(r Rule) (sdk.Validator, error) {
 				return fuel, err
 			}
 		}
-		v := &validator{name: r.Name, reads: reads, judge: judgeWith(parse), memory: uint64(SchemaMemory(r))}
+		v := &validator{name: r.Name, reads: reads, judge: judgeWith(parse), schema: s, memory: uint64(Memory(r))}
 		v.judgesWith = append(v.judgesWith, judgeWith)
 		if r.crd != nil {
 			v.level7 = sync.OnceValues(func() (sdk.Validator, error) { return Load(r.AtLevel7()) })
@@ -124,7 +125,7 @@ func Load(r Rule) (sdk.Validator, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cel: %w", err)
 		}
-		v := &validator{name: r.Name, reads: e.Reads(), judge: e.Judge}
+		v := &validator{name: r.Name, reads: e.Reads(), judge: e.Judge, memory: uint64(Memory(r))}
 		v.oldToWarn, v.paramsToWarn = e.ReadsOnlyToWarn()
 		v.judgesWith = append(v.judgesWith, e.JudgeWith)
 		v.compareReaders(&r)
@@ -142,7 +143,7 @@ func Load(r Rule) (sdk.Validator, error) {
 		return nil, fmt.Errorf("settings of %s: %w", r.Builtin, err)
 	}
 	judge := func(write *sdk.Write) (uint64, error) { return 0, v.Judge(write) }
-	return &validator{name: r.Name, reads: v.Reads, judge: judge}, nil
+	return &validator{name: r.Name, reads: v.Reads, judge: judge, memory: uint64(Memory(r))}, nil
 }
 
 // Name implements sdk.Validator.
@@ -154,7 +155,7 @@ func (v *validator) Reads() string { return v.reads }
 // ReadsOnlyToWarn reports whether only checks that warn need the old nodes, and whether only they need the parameters.
 func (v *validator) ReadsOnlyToWarn() (old, params bool) { return v.oldToWarn, v.paramsToWarn }
 
-// Instances returns no instance of a module, and the estimated memory of the schema.
+// Instances returns no instance of a module, and the estimated memory of the validator.
 func (v *validator) Instances() (count int, bytes uint64) { return 0, v.memory }
 
 // Validate implements sdk.Validator.

@@ -106,16 +106,16 @@ func TestVerdicts(t *testing.T) {
 
 func TestMistakesAreRefusedWithTheirPlace(t *testing.T) {
 	for want, rule := range map[string]Rule{
-		"cel: line 2, column 3: undeclared reference to 'nwe'": {CEL: "true &&\n  nwe.a"},
-		"cel: line 1, column 9: Syntax error":                  {CEL: "new.a <="},
-		"must be true or false, and has the type string":       {CEL: "path"},
-		"line 1, column 14: invalid matches argument":          {CEL: "path.matches('(')"},
-		"matches needs a text in quotes":                       {CEL: "path.matches(newText)"},
-		"nest fewer loops":                                     {CEL: "new.all(a, new.all(b, new.all(c, a == b || b == c)))"},
-		"schema: not a valid schema: /properties/a/minimum":    {Schema: []byte(`{"properties": {"a": {"minimum": "1"}}}`)},
-		"a schema can only refer to itself":                    {Schema: []byte(`{"$ref": "file:///no/such/schema.json"}`)},
-		`builtin: "tpyed" is none of immutable, json-schema`:   {Builtin: "tpyed"},
-		"settings of typed: line 1":                            {Builtin: "typed", Settings: []byte("/a colour")},
+		"cel: line 2, column 3: undeclared reference to 'nwe'":      {CEL: "true &&\n  nwe.a"},
+		"cel: line 1, column 9: Syntax error":                       {CEL: "new.a <="},
+		"must be true or false, and has the type string":            {CEL: "path"},
+		"line 1, column 13: matches has a wrong regular expression": {CEL: "path.matches('(')"},
+		"matches needs a text in quotes":                            {CEL: "path.matches(newText)"},
+		"nest fewer loops":                                          {CEL: "new.all(a, new.all(b, new.all(c, a == b || b == c)))"},
+		"schema: not a valid schema: /properties/a/minimum":         {Schema: []byte(`{"properties": {"a": {"minimum": "1"}}}`)},
+		"a schema can only refer to itself":                         {Schema: []byte(`{"$ref": "file:///no/such/schema.json"}`)},
+		`builtin: "tpyed" is none of immutable, json-schema`:        {Builtin: "tpyed"},
+		"settings of typed: line 1":                                 {Builtin: "typed", Settings: []byte("/a colour")},
 	} {
 		if _, err := Load(rule); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%v, want %q", err, want)

@@ -232,6 +232,11 @@ func (v *visit) require(r result) {
 	if r.fault != nil {
 		v.faults = append(v.faults, r.fault)
 	}
+	v.markAll(r)
+}
+
+// markAll records the children that a subschema has evaluated.
+func (v *visit) markAll(r result) {
 	for i := range min(len(r.evaluated), len(v.evaluated)) {
 		v.evaluated[i] = v.evaluated[i] || r.evaluated[i]
 	}
@@ -362,6 +367,7 @@ func (v *visit) applyAlternatives(branches []subschema, onlyOne bool) {
 		case r.failed:
 		case onlyOne && matched >= 0:
 			v.fail(&kind.OneOf{Subschemas: []int{matched, i}})
+			v.markAll(r)
 			return
 		default:
 			matched = i
@@ -373,7 +379,9 @@ func (v *visit) applyAlternatives(branches []subschema, onlyOne bool) {
 	}
 	var causes []*jsonschema.ValidationError
 	for i := 0; i < len(branches) && v.explain && v.open(); i++ {
-		causes = append(causes, v.try(branches[i], true).fault)
+		r := v.try(branches[i], true)
+		causes = append(causes, r.fault)
+		v.markAll(r) // the part fails anyway, and the keys that a branch knows are not to blame
 	}
 	if onlyOne {
 		v.fail(&kind.OneOf{}, causes...)

@@ -127,7 +127,7 @@ func TestReasons(t *testing.T) {
 		{service, `{"port": "x", "tls": {}}`, three},
 		{`{"oneOf": [{"type": "string"}, ` + service + `]}`, `{"port": "x", "tls": {}}`, three},
 		{`{"pattern": "(?!a)", "allOf": [` + service + `]}`, `{"port": "x", "tls": {}}`, three},
-		{`{"items": false}`, `[0, 1, 2, 3, 4, 5, 6]`, "/0 false schema; /1 false schema; /2 false schema; /3 false schema; /4 false schema; and more"},
+		{`{"items": false}`, `[0, 1, 2, 3, 4, 5, 6]`, "/0 is not allowed; /1 is not allowed; /2 is not allowed; /3 is not allowed; /4 is not allowed; and more"},
 		{`{"items": {"propertyNames": {"maxLength": 1}}}`, `[{"ab": 1}]`, "/0 invalid propertyName 'ab'"},
 		{`{"items": {"pattern": "^(?!local$)"}}`, `["locals", "local"]`, "/1 'local' does not match pattern '^(?!local$)'"},
 		{`{"pattern": "(?!a)", "items": {"format": "regex"}}`, `["(?=b)(b)\\1"]`, ""},

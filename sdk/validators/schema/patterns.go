@@ -2,10 +2,11 @@ package schema
 
 import (
 	"fmt"
-	"regexp"
+	"regexp/syntax"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	"github.com/grove-coordination/grove/sdk/shared/pattern"
 	"github.com/grove-coordination/grove/sdk/validators/schema/internal/ecma"
 )
 
@@ -22,18 +23,18 @@ type patternCompiler struct {
 	metered  bool // the format allows ECMAScript; the schemas that need no metering keep their verdicts
 }
 
-func (c *patternCompiler) compile(pattern string) (jsonschema.Regexp, error) {
-	if c.metered {
-		return nil, ecma.Check(pattern)
+func (c *patternCompiler) compile(source string) (jsonschema.Regexp, error) {
+	if c.finished {
+		return nil, c.checkFormat(source)
 	}
-	plain, err := regexp.Compile(pattern)
-	if err == nil || c.finished {
-		return plain, err
+	plain, err := pattern.Compile(source)
+	if err == nil {
+		return plain, nil
 	}
-	if c.ecma[pattern] != nil {
-		return c.ecma[pattern], nil
+	if c.ecma[source] != nil {
+		return c.ecma[source], nil
 	}
-	size, err := ecma.Size(pattern)
+	size, err := ecma.Size(source)
 	if err != nil {
 		return nil, err
 	}
@@ -41,16 +42,36 @@ func (c *patternCompiler) compile(pattern string) (jsonschema.Regexp, error) {
 	if c.size > maxECMASize {
 		return nil, fmt.Errorf("the regular expressions are longer than %d with their repeats written out: use maxLength", maxECMASize)
 	}
-	c.ecma[pattern], err = ecma.Compile(pattern)
-	return c.ecma[pattern], err
+	c.ecma[source], err = ecma.Compile(source)
+	return c.ecma[source], err
+}
+
+// checkFormat checks a text of a document that has the format regex. It compiles nothing.
+func (c *patternCompiler) checkFormat(source string) error {
+	if _, err := pattern.CheckClasses(source); err != nil {
+		return err
+	}
+	if c.metered {
+		return ecma.Check(source)
+	}
+	_, err := syntax.Parse(source, syntax.Perl)
+	return err
+}
+
+// PatternMemory estimates the bytes that a compiled schema keeps for a regular expression. It returns 0 for an invalid one.
+func PatternMemory(source string) int {
+	if memory := pattern.Memory(source); memory > 0 {
+		return memory
+	}
+	return ecma.Memory(source)
 }
 
 // sizeOf returns about how many steps a pattern can take for one character, and 0 for nil.
-func sizeOf(pattern jsonschema.Regexp) int {
-	if pattern == nil {
+func sizeOf(compiled jsonschema.Regexp) int {
+	if compiled == nil {
 		return 0
 	}
-	size, _ := ecma.Size(pattern.String()) // it has been compiled
+	size, _ := ecma.Size(compiled.String()) // it has been compiled
 	return size
 }
 

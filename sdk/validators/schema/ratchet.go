@@ -23,7 +23,7 @@ func (s *Schema) checkChange(old, value any, refusal string, fuel uint64) (why s
 		} else {
 			spent = s.Cost(each)
 			if spent <= detailedCost && cost+spent <= fuel {
-				errs[i] = s.compiled.Validate(each)
+				errs[i] = s.validate(each)
 			}
 		}
 		cost += spent

@@ -87,7 +87,7 @@ func (f *finding) describe() string {
 			if extra, ok := each.what.(*kind.AdditionalProperties); ok {
 				slices.Sort(extra.Properties)
 			}
-			texts = append(texts, oneLine(each.what.LocalizedString(english)))
+			texts = append(texts, describeKind(each.what))
 		}
 		seen[todo[0]] = true
 	}
@@ -98,6 +98,13 @@ func (f *finding) describe() string {
 	slices.Sort(texts)
 	texts = slices.Compact(texts)
 	return cmp.Or(place, "/") + " " + strings.Join(texts[:min(len(texts), maxFaults)], "; ")
+}
+
+func describeKind(what jsonschema.ErrorKind) string {
+	if _, forbidden := what.(*kind.FalseSchema); forbidden {
+		return "is not allowed"
+	}
+	return oneLine(what.LocalizedString(english))
 }
 
 // findings remembers the findings of each error with causes, because the errors of an evaluation share causes.

@@ -37,6 +37,8 @@ type Schema struct {
 	negation *jsonschema.Schema     // the library collects no errors below "not"
 	width    int                    // the most steps that one value of a document can take; 0 if the schema is metered
 	graph    *func() (graph, error) // builds it once. The pointer keeps Schema comparable
+
+	hasUnevaluated bool // it has unevaluatedProperties or unevaluatedItems
 }
 
 // Metered reports whether the cost of a value is only known after checking it. That is so if several branches of the schema
@@ -76,7 +78,11 @@ func prepare(text []byte, strict bool, fits func(format, text string) bool) (*Sc
 			tighten(each, source)
 			replaceFormat(each, source, fits)
 		}
+		if fits != nil && each.Enum != nil {
+			refuseNull(each)
+		}
 		replaceComparisons(each)
+		s.hasUnevaluated = s.hasUnevaluated || each.UnevaluatedProperties != nil || each.UnevaluatedItems != nil
 	}
 	if err == nil && s.Metered() {
 		_, err = (*s.graph)()
@@ -192,13 +198,24 @@ func (s *Schema) check(value any, fuel uint64) (why string, cost uint64) {
 	case cost > detailedCost:
 		fits = s.negation.Validate(value) != nil
 	default:
-		return reason(s.compiled.Validate(value)), cost
+		return reason(s.validate(value)), cost
 	}
 	if fits {
 		return "", cost
 	}
 	_, err := s.explain(value)
 	return cmp.Or(reason(err), "does not fit the schema, and is too large to say where"), cost
+}
+
+// validate returns the errors of a value under a schema that is not metered. Once a subschema fails, the library also
+// reports all its valid keys as unevaluated. An evaluation does not, so its errors replace those of the library.
+func (s *Schema) validate(value any) error {
+	err := s.compiled.Validate(value)
+	if err == nil || !s.hasUnevaluated {
+		return err
+	}
+	_, explained := s.explain(value)
+	return cmp.Or(explained, err)
 }
 
 // cheapest returns the schema, or a metered copy if the bound for a value takes much of the fuel and the copy costs less.

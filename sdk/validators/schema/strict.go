@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -114,6 +115,11 @@ func replaceFormat(s subschema, source map[string]any, fits func(format, text st
 		}
 		return nil
 	}}
+}
+
+// refuseNull removes null from an enum, because in Kubernetes no entry of an enum equals null.
+func refuseNull(s subschema) {
+	s.Enum.Values = slices.DeleteFunc(slices.Clone(s.Enum.Values), func(value any) bool { return value == nil })
 }
 
 // uniqueKeys checks that no two objects in a list agree in all of some fields.

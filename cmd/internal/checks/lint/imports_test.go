@@ -36,7 +36,7 @@ var impure = []string{
 // rules are the import rules of the house, the narrow ones before the wide ones.
 var rules = []rule{
 	{rooms: []string{"sdk", "sdk/shared", "sdk/shared/sleep", "sdk/shared/linger", "sdk/shared/durable", "sdk/shared/simtest", "sdk/internal/outcome"}},
-	{rooms: []string{"sdk/shared/textfile"}},
+	{rooms: []string{"sdk/shared/textfile", "sdk/shared/pattern"}},
 	{rooms: []string{"sdk/shared/digest"}, ours: []string{"sdk"}, others: []string{"golang.org/x/text/..."}},
 	{rooms: []string{"sdk/shared/pemfile"}, ours: []string{"sdk/shared/textfile"}},
 	{rooms: []string{"sdk/shared/wire", "sdk/shared/abi", "sdk/shared/usage", "sdk/shared/wire/watchext"}, ours: []string{"sdk"}},
@@ -44,8 +44,8 @@ var rules = []rule{
 	{rooms: []string{"sdk/access"}, ours: []string{"sdk", "sdk/shared/digest", "sdk/internal/outcome"}, others: []string{"golang.org/x/crypto/argon2", "golang.org/x/crypto/bcrypt"}},
 	{rooms: []string{"sdk/shared/granted"}, ours: []string{"sdk", "sdk/access"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/shared/abi", "sdk/guest/..."}},
-	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest"}},
-	{rooms: []string{"sdk/validators/schema/..."}, ours: []string{"sdk", "sdk/validators/..."}, others: everything},
+	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest", "sdk/shared/pattern"}},
+	{rooms: []string{"sdk/validators/schema/..."}, ours: []string{"sdk", "sdk/shared/pattern", "sdk/validators/..."}, others: everything},
 	{rooms: []string{"sdk/clienttest"}, ours: []string{"sdk/...", "core/...", "adapters/zookeeper", "plugins"}},
 	{rooms: []string{"sdk/shared/textdiff"}, others: []string{"github.com/rogpeppe/go-internal/diff", "github.com/aymanbagabas/go-udiff/lcs"}},
 	{rooms: []string{"sdk/history"}, ours: []string{"sdk", "sdk/shared/textdiff"}},
@@ -69,7 +69,7 @@ var rules = []rule{
 	{rooms: []string{"core/auth/accounts"}, ours: []string{"sdk", "sdk/access", "core/state/history", "core/state/tree", "core/state/feature"}, never: impure},
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/base/histogram", "core/backup/leap", "core/coretest/planted", "core/coretest/probe",
 		"core/base/bulk", "core/state/feature", "sdk/shared/sleep", "core/base/varint", "core/replica/...", "sdk/shared/durable"}, others: everything},
-	{rooms: []string{"core/admit/native/..."}, ours: []string{"sdk", "sdk/validators/...", "core/admit/native/..."}, others: everything},
+	{rooms: []string{"core/admit/native/..."}, ours: []string{"sdk", "sdk/shared/pattern", "sdk/validators/...", "core/admit/native/..."}, others: everything},
 	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/access", "sdk/budget", "sdk/shared/digest", "sdk/shared/usage", "sdk/shared/sleep", "core/...", "sdk/shared/wire/watchext"}, others: everything},
 
 	{rooms: []string{"wasm/wasmtest"}, ours: []string{"sdk/...", "wasm/..."}, others: everything},

@@ -127,7 +127,7 @@ func (b *bundler) copy(value any, at place) any {
 			}
 		}
 		b.modernize(object, at.file.draft)
-		if b.fromCRD && object["nullable"] == true {
+		if b.fromCRD && (object["nullable"] == true || object["type"] == nil && partInBranch.MatchString(at.pointer)) {
 			spareNull(object)
 		}
 		b.copies = append(b.copies, object)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,7 +70,11 @@ func (f *file) versionOfCRD(wanted string) (place, error) {
 	return found[0], nil
 }
 
-// spareNull rewrites a nullable part of a CRD, because Kubernetes applies none of its branches to null.
+// partInBranch matches the place at which a branch describes a field or an item. Only the part outside the branch says
+// whether that value can be null.
+var partInBranch = regexp.MustCompile(`/(allOf|anyOf|oneOf|not)/(.*/)?(properties/[^/]+|items)$`)
+
+// spareNull rewrites a part of a CRD that can be null, because Kubernetes applies none of its branches to null.
 func spareNull(object map[string]any) {
 	branches := map[string]any{}
 	for _, key := range []string{"allOf", "anyOf", "oneOf", "not"} {

@@ -130,6 +130,9 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		v.Open = openNodes(s.Node.ACL, rules)
 	}
 	for _, rule := range rules {
+		if rule.Accepted {
+			rule.Weak = ""
+		}
 		if rule.Error != "" || rule.Quarantined != 0 || rule.Weak != "" || rule.Failing || rule.NearLimit != "" {
 			v.Rules = append(v.Rules, publicRule(rule, s.Node.AccountCounts().Spaces > 0))
 		}

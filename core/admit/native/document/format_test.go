@@ -45,7 +45,7 @@ func TestYAMLDocuments(t *testing.T) {
 		"a: 1": `[{"a":1}]`,
 		"\uFEFF---\r\na: 1\r\n---\r\n# none\r\n---\r\nb: 2\r\n---\r\n": `[{"a":1},{"b":2}]`,
 		"null\n---\n''":         `[null,""]`,
-		"---\n---\n":            "there is no data",
+		"---\n---\n":            "[]",
 		"a: 1\n---\nb: 1\nb: 2": "line 4: the mapping has",
 		"a: 1\n---\nb: c: d":    "line 3: ",
 		strings.Repeat("[", 100) + strings.Repeat("]", 100):                 "line 1: it is nested",

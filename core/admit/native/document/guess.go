@@ -13,8 +13,16 @@ var assignment = regexp.MustCompile(`(?m)^[\w.\-]+[ \t]*=`)
 // no value.
 func Guess(values [][]byte) (format string, count int) {
 	counts := map[string]int{}
+	comments := 0
 	for _, data := range values {
-		counts[guessOne(data)]++
+		if HasOnlyComments(data, true) {
+			comments++
+		} else {
+			counts[guessOne(data)]++
+		}
+	}
+	if counts["yaml"] > 0 { // comments alone do not tell YAML from TOML or properties
+		counts["yaml"] += comments
 	}
 	for _, spec := range formats {
 		if spec.name != "" && counts[spec.name] > count {

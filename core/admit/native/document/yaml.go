@@ -32,7 +32,10 @@ func (c *converter) document(data []byte) (any, error) {
 	}
 	var root, second yaml.Node
 	decoder := yaml.NewDecoder(bytes.NewReader(asYAML11(data)))
-	if err := decoder.Decode(&root); err != nil {
+	switch err := decoder.Decode(&root); {
+	case errors.Is(err, io.EOF) && len(data) > 0: // there are only comments
+		return nil, nil
+	case err != nil:
 		return nil, yamlError(data, err)
 	}
 	switch err := decoder.Decode(&second); {
@@ -50,12 +53,12 @@ func (c *converter) documents(data []byte) (any, error) {
 	if err := checkUTF8(data); err != nil {
 		return nil, err
 	}
-	var list []any
+	list := []any{}
 	decoder := yaml.NewDecoder(bytes.NewReader(asYAML11(data)))
 	for {
 		var root yaml.Node
 		switch err := decoder.Decode(&root); {
-		case errors.Is(err, io.EOF) && len(list) > 0:
+		case errors.Is(err, io.EOF) && len(data) > 0:
 			return list, nil
 		case err != nil:
 			return nil, yamlError(data, err)
@@ -69,6 +72,19 @@ func (c *converter) documents(data []byte) (any, error) {
 			list = append(list, value)
 		}
 	}
+}
+
+// HasOnlyComments reports whether data has no other lines than blank lines and comments of YAML. With markers, it also
+// accepts the lines that separate documents.
+func HasOnlyComments(data []byte, markers bool) bool {
+	for line := range bytes.Lines(withoutBOM(data)) {
+		line, _, _ = bytes.Cut(line, []byte("#"))
+		line = bytes.TrimSpace(line)
+		if len(line) > 0 && (!markers || string(line) != "---" && string(line) != "...") {
+			return false
+		}
+	}
+	return true
 }
 
 // yamlError returns an error of the library with a line. The library omits the first line, and that of two kinds of error.

@@ -70,8 +70,11 @@ func (b *builder) shape(value any, place string, tracked bool) (s *shape, err er
 	}
 	keywords, _ := value.(map[string]any)
 	s = newShape(keywords)
-	if root, _ := b.document.(map[string]any); s.format == "duration" && root[schema.CRDKeyword] == true {
-		s.format = crdDuration
+	if root, _ := b.document.(map[string]any); root[schema.CRDKeyword] == true {
+		s.hidesNull = true
+		if s.format == "duration" {
+			s.format = crdDuration
+		}
 	}
 	b.shapes[shapeKey{place, tracked}] = s
 	part := func(value any, place string, tracked bool) (inner *shape) {

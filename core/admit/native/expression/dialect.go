@@ -46,7 +46,7 @@ func newEnv(texts cel.EnvOption, own ...[]cel.EnvOption) (*cel.Env, error) {
 	return cel.NewEnv(slices.Concat(meterFunctions(), []cel.EnvOption{
 		cel.CrossTypeNumericComparisons(true), cel.DefaultUTCTimeZone(true), cel.OptionalTypes(cel.OptionalTypesVersion(1)),
 		cel.ParserExpressionSizeLimit(maxText), cel.RegexProgramSizeLimit(maxRegex), texts,
-		cel.ASTValidators(cel.ValidateRegexLiterals(), cel.ValidateDurationLiterals(), cel.ValidateTimestampLiterals()),
+		cel.ASTValidators(cel.ValidateDurationLiterals(), cel.ValidateTimestampLiterals()),
 	}, slices.Concat(own...))...)
 }
 
@@ -112,7 +112,7 @@ func (s *source) plan(fuel uint64, change func(*ast.AST)) (cel.Program, error) {
 		return nil, s.dialect.firstIssue(issues)
 	}
 	return s.env.Program(checked, cel.EvalOptions(cel.OptOptimize), cel.CostTracking(meter{fuel}), cel.CostLimit(fuel),
-		cel.CustomDecoratorV2(withExactOperators))
+		cel.CustomDecoratorV2(withExactOperators), compilePatterns())
 }
 
 func (d *dialect) firstIssue(issues *cel.Issues) error {

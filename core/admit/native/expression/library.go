@@ -16,6 +16,8 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
 	"cel.dev/cel-go/ext"
+
+	"github.com/grove-coordination/grove/sdk/shared/pattern"
 )
 
 // maxBuilt limits the bytes of a text that replace or join builds, and maxPairs the work of comparing two sets. The fuel is
@@ -187,11 +189,11 @@ func textFunctions() []cel.EnvOption {
 		return types.String(joined.String())
 	}
 	find := func(args ...ref.Val) ref.Val {
-		pattern, err := regexp.Compile(text(args[1]))
+		compiled, err := pattern.Compile(text(args[1]))
 		if err != nil {
 			return types.WrapErr(err)
 		}
-		return types.String(pattern.FindString(text(args[0])))
+		return types.String(compiled.FindString(text(args[0])))
 	}
 	s, list := cel.StringType, cel.ListType(cel.StringType)
 	return []cel.EnvOption{

@@ -17,7 +17,8 @@ import (
 type shape struct {
 	kind, format string
 	nullable     bool
-	fallback     any // the default; nil: none
+	hidesNull    bool // a field that is null counts as absent, as in the objects of a CRD
+	fallback     any  // the default; nil: none
 
 	names      []string // of the properties, in ascending order
 	properties map[string]*shape
@@ -115,8 +116,17 @@ func (s *shape) typedObject(value map[string]any, fuel *tank, depth int) map[str
 			}
 		}
 	}
+	for _, name := range s.names {
+		if item, given := object[name]; given && item == nil && s.hidesNull {
+			delete(object, name)
+			object[nullField+name] = nil
+		}
+	}
 	return object
 }
+
+// nullField is the prefix of a hidden field. An expression cannot select it, but it still tells two objects apart.
+const nullField = "\x00null "
 
 // crdDuration replaces the format duration in a CRD, where it also has days and weeks.
 const crdDuration = "duration of a CRD"

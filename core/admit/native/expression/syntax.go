@@ -3,7 +3,6 @@ package expression
 import (
 	"fmt"
 	"iter"
-	"regexp/syntax"
 	"slices"
 	"strings"
 
@@ -38,7 +37,7 @@ func checkCalls(tree *ast.AST, plainLibrary bool) (err error) {
 			}
 			if text, ok := sought.AsLiteral().(types.String); !ok || len(text) > maxLiteral {
 				problem = fmt.Sprintf("needs a text in quotes of at most %d bytes, so that its cost has a bound", maxLiteral)
-			} else if name == "find" {
+			} else if name == "find" || name == "matches" {
 				problem = checkPattern(string(text))
 			}
 		}
@@ -47,18 +46,6 @@ func checkCalls(tree *ast.AST, plainLibrary bool) (err error) {
 		}
 	}))
 	return err
-}
-
-// checkPattern returns what is wrong with the regular expression of find, or "". CEL's library checks those of matches.
-func checkPattern(pattern string) string {
-	parsed, err := syntax.Parse(pattern, syntax.Perl)
-	if err != nil {
-		return "has a wrong regular expression: " + err.Error()
-	}
-	if program, err := syntax.Compile(parsed.Simplify()); err != nil || len(program.Inst) > maxRegex {
-		return "has too large a regular expression"
-	}
-	return ""
 }
 
 // freeVariables yields each use of a variable that does not belong to a loop.

@@ -8,6 +8,7 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/interpreter"
 
+	"github.com/grove-coordination/grove/core/admit/native/document"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/validators"
 )
@@ -95,6 +96,9 @@ func (v *variables) ResolveName(name string) (any, bool) {
 		value := v.old.get(name[len("old"):], v.op.Old.Data, v.parse)
 		if _, bad := value.(error); bad { // data from before the rule must not keep a client from repairing it
 			return types.WrapErr(errAbsent), true
+		}
+		if list, isList := value.([]any); (value == types.NullValue || isList && len(list) == 0) && document.HasOnlyComments(v.op.Old.Data, isList) {
+			return types.WrapErr(errAbsent), true // or no write could give the node its first value
 		}
 		return value, true
 	}

@@ -2,10 +2,11 @@ package mismatch
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/grove-coordination/grove/sdk/shared/pattern"
 )
 
 // keywordsOf lists the keywords that check values of only one type.
@@ -148,11 +149,11 @@ func (w *schemaWalk) refusesZero(s object, zero string, depth int) bool {
 			return true
 		}
 	}
-	if pattern, ok := s["pattern"].(string); ok {
-		if _, known := w.patterns[pattern]; !known {
-			w.patterns[pattern], _ = regexp.Compile(pattern) // nil after an error
+	if source, ok := s["pattern"].(string); ok {
+		if _, known := w.patterns[source]; !known {
+			w.patterns[source], _ = pattern.Compile(source) // nil after an error
 		}
-		if compiled := w.patterns[pattern]; compiled == nil || !compiled.MatchString(strings.Trim(zero, `"`)) {
+		if compiled := w.patterns[source]; compiled == nil || !compiled.MatchString(strings.Trim(zero, `"`)) {
 			return true
 		}
 	}

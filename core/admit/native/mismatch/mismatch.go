@@ -4,11 +4,11 @@ package mismatch
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/core/admit/native/document"
+	"github.com/grove-coordination/grove/sdk/shared/pattern"
 	"github.com/grove-coordination/grove/sdk/validators/schema"
 )
 
@@ -24,7 +24,7 @@ func Find(format document.Format, schemaText []byte, expressions []string) []str
 	root, found := rootOf(format), new(findings)
 	parsed, err := schema.ParseJSON(schemaText)
 	if err == nil {
-		walk := schemaWalk{findings: found, root: parsed, seen: map[visit]bool{}, patterns: map[string]*regexp.Regexp{}}
+		walk := schemaWalk{findings: found, root: parsed, seen: map[visit]bool{}, patterns: map[string]*pattern.Regexp{}}
 		walk.schema(parsed, "#", value{shape: root, expr: "new"})
 	}
 	for _, text := range expressions {

@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/grove-coordination/grove/sdk/shared/pattern"
 )
 
 type object = map[string]any
@@ -18,8 +19,8 @@ type schemaWalk struct {
 	*findings
 	root     any
 	seen     map[visit]bool
-	patterns map[string]*regexp.Regexp // nil for a pattern that is not RE2
-	stack    []applied                 // the current subschema, and those around it
+	patterns map[string]*pattern.Regexp // nil for a pattern that is not RE2
+	stack    []applied                  // the current subschema, and those around it
 }
 
 type visit struct {

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strings"
 
@@ -83,8 +83,8 @@ func (report *Report) needs(r Rule, kind, otherwise string) {
 
 // wholeMatch adds a regular expression that closes the group in which the validator anchors it.
 func (report *Report) wholeMatch(name, expression string) {
-	_, alone := regexp.Compile(expression)
-	if _, anchored := regexp.Compile("^(?:" + expression + ")$"); alone != nil && anchored == nil {
+	_, alone := syntax.Parse(expression, syntax.Perl)
+	if _, anchored := syntax.Parse("^(?:"+expression+")$", syntax.Perl); alone != nil && anchored == nil {
 		report.add("settings: %s: the parentheses do not pair, so a part of the text is enough to match", name)
 	}
 }

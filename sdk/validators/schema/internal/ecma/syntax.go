@@ -12,6 +12,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/grove-coordination/grove/sdk/shared/pattern"
 )
 
 // ErrBackreference is the error for a pattern that is right, and that this package cannot match.
@@ -51,6 +53,16 @@ func Size(pattern string) (int, error) {
 		return 0, err
 	}
 	return size(tree), nil
+}
+
+// Memory estimates the bytes that [Compile] keeps for a pattern. It returns 0 for an invalid pattern.
+func Memory(source string) int {
+	tree, err := parse(source, translateCount)
+	if err != nil {
+		return 0
+	}
+	const lookaroundBytes = 512
+	return pattern.MemoryOfTree(tree) + lookaroundBytes*strings.Count(source, "(?")
 }
 
 // Check returns an error if a pattern is neither RE2 nor ECMAScript. Its work does not grow with the counts in the pattern.
