@@ -379,9 +379,9 @@ func TestRuleOfLevel2KeepsItsRights(t *testing.T) {
 		awaitLevel(t, n)
 		n.store.Update(func(m *fsm.Machine) { m.Level = 2 })
 		alice := openClient(t, n, sdk.Login{Identities: []sdk.Identity{{Scheme: "sasl", ID: "alice"}}})
-		alice.must(sdk.Op{Kind: sdk.OpCreate, Path: "/n", Data: []byte("1"), ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}}})
 		stranger := openClient(t, n, sdk.Login{})
 		stranger.enforce("/n", "old")
+		alice.must(sdk.Op{Kind: sdk.OpCreate, Path: "/n", Data: []byte("1"), ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}}})
 		n.store.Update(func(m *fsm.Machine) { m.Level = feature.Floor })
 		alice.must(set("/n", "2"))
 	})
@@ -527,6 +527,32 @@ func TestRuleKeepsTheLimitOfItsToken(t *testing.T) {
 		openClient(t, w.node, sdk.Login{Identities: who}).installScript("", "spy", "/apps/blue/key", "/apps/red/a")
 		w.do(access.Request{Do: access.RevokeToken, Name: access.TokenID(hash)})
 		w.root.isRefusedWith(create("/apps/red/a", ""), "its author may not read")
+	})
+}
+
+func TestATokenCannotTakeOverARuleWhoseNodesItMayNotRead(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		const path, rule = admit.RulesRoot + "/red:r", `{"paths": ["/apps/red/config/*"], "cel": "newText != 'bad'", "mode": "%s"}`
+		ruby := w.as("ruby")
+		ruby.must(create("/apps/red/config", ""))
+		ruby.must(create("/apps/red/config/a", "good"))
+		ruby.must(create(path, fmt.Sprintf(rule, "enforce")))
+		secret, hash := access.NewToken()
+		w.do(access.Request{Do: access.AddToken, Name: "ada", TokenHash: hash, Limit: &access.Limit{
+			Grants: []access.Grant{grantOf("/apps/blue", sdk.PermAll)}, Rights: []access.Right{access.RightRules},
+		}})
+		who, err := w.node.LogIn(within(t), sdk.Credentials{Secret: secret})
+		if err != nil {
+			t.Fatal(err)
+		}
+		private := []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "sasl", ID: "ruby"}}}
+		ruby.must(sdk.Op{Kind: sdk.OpSetACL, Path: "/apps/red/config/a", ACL: private, Version: sdk.AnyVersion})
+		token := openClient(t, w.node, sdk.Login{Identities: who})
+		token.isRefusedWith(set(path, fmt.Sprintf(rule, "enforce")), "would refuse every write")
+		ruby.must(set("/apps/red/config/a", "better"))
+		token.must(set(path, fmt.Sprintf(rule, "off")))
+		ruby.must(set(path, fmt.Sprintf(rule, "enforce")))
 	})
 }
 

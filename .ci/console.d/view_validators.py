@@ -125,9 +125,9 @@ def keeps_keys(page: Page, api: Api) -> None:
     paths = ["/deploy/*", "/more/**"]
     checks = [{"cel": "new.replicas <= params.most", "message": "at most {{ params.most }}"}]
     schema = {"type": "object", "properties": {"replicas": {"type": "integer", "default": 1}}}
-    stricter = {"format": "json", "schema": schema, "defaults": True, "ratchet": True}
+    stricter = {"schema": schema, "defaults": True, "ratchet": True}
     for own in ({}, stricter):
-        rule = {"paths": ["/deploy/*"], "checks": checks, "params": "/limits", "order": 3, **own}
+        rule = {"paths": ["/deploy/*"], "checks": checks, "params": "/limits", "format": "json", "order": 3, **own}
         api.create(RULE, json.dumps(rule))
         page.click("Edit", ".rules")
         page.sees("dialog [name=checks]", "at most {{ params.most }}")

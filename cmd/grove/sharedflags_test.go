@@ -46,7 +46,7 @@ var sampleArgs = map[string]string{
 	"validator replay":  "a",
 	"validator scan":    "a",
 	"user import":       "users",
-	"validator install": "a --path /a --cel new.a>0",
+	"validator install": "a --path /a --format json --cel new.a>0",
 	"validator mode":    "a audit",
 	"validator upgrade": "a --cel new.a>0",
 
@@ -105,7 +105,7 @@ var obstacles = []struct {
 func TestEveryCommandObeysOrRefusesRetry(t *testing.T) {
 	t.Chdir(t.TempDir())
 	clitest.WriteFile(t, ".", "users", "ann:secret\n")
-	clitest.WriteFile(t, ".", "dir/a.rule.yaml", "paths: [/a]\ncel: new.a > 0\n")
+	clitest.WriteFile(t, ".", "dir/a.rule.yaml", "paths: [/a]\nformat: json\ncel: new.a > 0\n")
 	simulate(t, writeSamples)
 	for name, line := range commandLines(newRoot(cli.NewEnv(nil, io.Discard, io.Discard)), map[string]string{}) {
 		warnings, err := refusal(t, strings.Replace(line, name, name+" --retry", 1))

@@ -237,8 +237,8 @@ func TestAdminPortShowsATeamsNamesToNoOtherTeam(t *testing.T) {
 		for _, name := range []string{"prometheus", "app"} {
 			c.must([]string{"init", "add-client", name})
 		}
-		c.as("bob", "validator", "install", "stripes", "--path", "/zebra/*", "--cel", "true", "--mode", "audit", "--allow-weak")
 		c.as("bob", "validator", "install", "tail", "--path", "/zebra/*", "--cel", "size(newText) < 2", "--mode", "audit")
+		c.as("bob", "create", "/grove/validators/zebra:stripes", `{"paths": ["/zebra/*"], "cel": "true", "mode": "audit"}`)
 		c.as("admin", "create", "/outside", "--acl", "world:anyone:cdrwa,digest:bob:RLlA3xWxRP0s0gTW2EWDpV0Gm7Y=:r")
 		config := client.Config{Servers: []string{"127.0.0.1:2281"}, TLS: c.secure("")}
 		config.Auth = []client.Credential{{Scheme: sdk.SchemeAccount, Secret: []byte("bob:bob-secret")}}

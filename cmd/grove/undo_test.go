@@ -201,7 +201,7 @@ func TestRollbackByCommandAndHTTP(t *testing.T) {
 				for _, root := range []string{byCommand, byHTTP} {
 					c.prepare((&subtree{t: t, root: root, client: alice}).create("", nil))
 				}
-				s.mustRun("validator", "install", "schema", "--cel", "new != null", "--kind", "create,set", "--path", "/t/*/json/**")
+				s.mustRun("validator", "install", "schema", "--format", "json", "--cel", "new != null", "--kind", "create,set", "--path", "/t/*/json/**")
 
 				path := c.path
 				if path == "" {

@@ -189,6 +189,9 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err := cmp.Or(checkRuleText(op.Data), d.checkReach(set, who, rule, op.Kind != sdk.OpSetData)); err != nil {
 		return nil, fmt.Errorf("rule %s: %w", name, err)
 	}
+	if err := d.checkSight(set, who, rule); err != nil {
+		return nil, fmt.Errorf("rule %s: %w", name, err)
+	}
 	if rule.Module == "" {
 		return nil, d.tryNative(ctx, rule)
 	}

@@ -28,10 +28,13 @@ func (r *Rule) checkEdition() error {
 func (r *Rule) Outdated(roots ...string) string { return r.outdated(r.usage, roots) }
 
 func (r *Rule) outdated(usage func() expression.Usage, roots []string) string {
-	if r.isEdition2() {
-		return ""
-	}
 	var ways []string
+	if r.Level7Reads {
+		ways = append(ways, "reads other nodes as JSON or YAML and its parameters as they are before the write")
+	}
+	if r.isEdition2() {
+		return strings.Join(ways, "")
+	}
 	if usage().NonObjects {
 		ways = append(ways, "reads a value that is no object as an object without fields")
 	}

@@ -15,11 +15,14 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// ParsesData reports whether the rule's verdict depends on the format of the written data.
+func (r *Rule) ParsesData() bool { return r.Schema != nil || r.usage().Parsed }
+
 // FormatOfNodes returns json or yaml for a rule that parses data and names no format, if all values of a sample have that
 // format. Otherwise it returns "". A rule that reads other nodes gets no format, because the sample lacks those nodes.
 func (r *Rule) FormatOfNodes(sample func() [][]byte) string {
 	readsOthers := r.Params != "" || slices.ContainsFunc(r.expressions(), func(text string) bool { return strings.Contains(text, ".data(") })
-	if r.Format != "" || readsOthers || r.Schema == nil && !r.usage().Parsed {
+	if r.Format != "" || readsOthers || !r.ParsesData() {
 		return ""
 	}
 	values := sample()

@@ -72,7 +72,7 @@ func (r *Rule) Mismatches() []string {
 // FormatWarning returns a warning if the rule parses data and names no format. Otherwise it returns "". Only for a missing
 // format does it call sample, which returns some stored values.
 func (r *Rule) FormatWarning(sample func() [][]byte) string {
-	if r.Format != "" || r.Schema == nil && !r.usage().Parsed {
+	if r.Format != "" || !r.ParsesData() {
 		return ""
 	}
 	const warning = `the rule names no format, so it also accepts YAML, in which a line such as "404: Not Found" is an object. `

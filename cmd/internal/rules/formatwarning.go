@@ -2,6 +2,7 @@ package rules
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -27,19 +28,18 @@ func FormatWarnings(ctx context.Context, server Requester, all ...*admit.Rule) (
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	for _, r := range all {
-		warnings = append(warnings, r.FormatWarning(func() [][]byte { return readSample(ctx, server, r) }))
+		warnings = append(warnings, r.FormatWarning(func() [][]byte { return takeSample(ctx, server, r).values }))
 	}
 	return warnings
 }
 
 // SampleFrom lets the vetting take the format of a rule from the nodes on a server.
 func (v *Vetting) SampleFrom(ctx context.Context, server Requester) {
-	v.sample = func(r *admit.Rule) [][]byte {
-		defer timeout.Pause(ctx)()
-		ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
-		defer cancel()
-		return readSample(ctx, server, r)
-	}
+	v.sample = samplerOf(ctx, server)
+}
+
+func samplerOf(ctx context.Context, server Requester) sampler {
+	return func(r *admit.Rule) [][]byte { return takeSample(ctx, server, r).values }
 }
 
 // WarnOfFormat adds a warning if the last rule should name a format.
@@ -53,25 +53,31 @@ func (v *Vetting) WarnOfFormat(ctx context.Context, server Requester) {
 	}
 }
 
-// sample collects values that a rule matches. The values only improve a warning, so it skips what it cannot read.
+// sample collects values that a rule matches. It skips what it cannot read.
 type sample struct {
 	server          Requester
 	excluded        []string
 	seen            map[string]bool
 	values          [][]byte
 	requests, bytes int
+	partial         bool // it may have left out a node
 }
 
-func readSample(ctx context.Context, server Requester, r *admit.Rule) [][]byte {
+// takeSample reads for a limited time, which does not count towards --timeout.
+func takeSample(ctx context.Context, server Requester, r *admit.Rule) sample {
 	if server == nil {
-		return nil
+		return sample{partial: true}
 	}
+	defer timeout.Pause(ctx)()
+	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
+	defer cancel()
 	s := sample{server: server, seen: map[string]bool{}}
 	s.excluded = append([]string{sdk.GroveRoot + "/**", sdk.ZooKeeperRoot + "/**"}, r.Exclude...)
 	for _, pattern := range r.Paths {
 		s.walk(ctx, "/", strings.FieldsFunc(pattern, func(c rune) bool { return c == '/' }))
 	}
-	return s.values
+	s.partial = s.partial || s.isFinished(ctx)
+	return s
 }
 
 // walk visits the nodes to which the remaining components of a pattern lead from a path.
@@ -79,6 +85,7 @@ func (s *sample) walk(ctx context.Context, path string, rest []string) {
 	excludesAll := func(pattern string) bool { return strings.HasSuffix(pattern, "/**") && matchesPattern(pattern, path) }
 	switch {
 	case s.isFinished(ctx), slices.ContainsFunc(s.excluded, excludesAll):
+		s.partial = true
 	case len(rest) == 0:
 		s.add(ctx, path)
 	case rest[0] == "**":
@@ -111,6 +118,7 @@ func (s *sample) add(ctx context.Context, path string) {
 func (s *sample) children(ctx context.Context, path string) []string {
 	count := s.read(ctx, sdk.OpExists, path).Stat.NumChildren
 	if count == 0 || count > sampleChildren {
+		s.partial = s.partial || count > 0
 		return nil
 	}
 	return slices.Sorted(slices.Values(s.read(ctx, sdk.OpGetChildren, path).Children))
@@ -124,6 +132,7 @@ func (s *sample) read(ctx context.Context, kind sdk.OpKind, path string) sdk.Res
 	s.requests++
 	result, err := s.server.Do(ctx, sdk.Op{Kind: kind, Path: path})
 	if err != nil {
+		s.partial = s.partial || !errors.Is(err, sdk.CodeNoNode)
 		return sdk.Result{}
 	}
 	return result

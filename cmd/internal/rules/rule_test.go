@@ -107,6 +107,10 @@ func (n *oneNode) Get(context.Context, string) ([]byte, sdk.Stat, error) {
 	return n.data, sdk.Stat{}, nil
 }
 
+func (n *oneNode) Do(context.Context, sdk.Op) (sdk.Result, error) {
+	return sdk.Result{}, sdk.CodeNoNode
+}
+
 func (n *oneNode) Set(_ context.Context, _ string, data []byte, _ int32) (sdk.Stat, error) {
 	n.data = data
 	return sdk.Stat{}, nil

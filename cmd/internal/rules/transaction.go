@@ -15,6 +15,7 @@ import (
 // Session makes the requests that write rules, with the errors of [client.Client], which implements it.
 type Session interface {
 	own.Client
+	Requester
 	Get(ctx context.Context, path string) ([]byte, sdk.Stat, error)
 	Set(ctx context.Context, path string, data []byte, version int32) (sdk.Stat, error)
 	Multi(ctx context.Context, ops ...sdk.Op) ([]sdk.OpResult, error)
@@ -54,7 +55,7 @@ func (t *transaction) run(ctx context.Context, c Session) ([]sdk.OpResult, error
 func (t *transaction) send(ctx context.Context, c Session) (results []sdk.OpResult, err error) {
 	ctx, cancel := whileCompiling(ctx)
 	defer cancel()
-	if err := t.build(); err != nil {
+	if err := t.build(ctx, c); err != nil {
 		return nil, err
 	}
 	switch first := t.ops[0]; {
@@ -77,7 +78,7 @@ func (t *transaction) send(ctx context.Context, c Session) (results []sdk.OpResu
 }
 
 // build sets ops: the guards, the deletes, which make room for new rules, and the rest.
-func (t *transaction) build() (err error) {
+func (t *transaction) build(ctx context.Context, server Requester) (err error) {
 	t.ops = nil
 	if t.before.whole {
 		t.ops = t.guardsAndDeletes()
@@ -92,6 +93,12 @@ func (t *transaction) build() (err error) {
 			op.Kind, op.Version = sdk.OpSetData, node.stat.Version
 		}
 		if op.Data, err = change(t.before.Data(name)); err != nil {
+			return err
+		}
+		if err := checkParams(ctx, server, t.before.Data(name), op.Data); err != nil {
+			if t.before.whole {
+				return fmt.Errorf("%s: %w", name, err)
+			}
 			return err
 		}
 		t.ops = append(t.ops, op)

@@ -37,7 +37,7 @@ func mismatches(r *admit.Rule) []string {
 // RefuseWeak returns an error if a rule checks less than it seems to.
 func RefuseWeak(r *admit.Rule) error {
 	always, _ := r.Weaknesses()
-	if r.Schema != nil && r.Format == "" {
+	if r.Format == "" && r.ParsesData() {
 		always = slices.Insert(always, 0, `it names no format, so a line such as "404: Not Found" passes as an object of YAML: `+
 			"add --format json or --format yaml ('format: json' in a rule file or a request)")
 	}
@@ -70,9 +70,12 @@ type Vetting struct {
 	Edition   int      // from a hidden flag or key; 0: that of every new rule
 	Warnings  []string // about the last rule that was vetted
 
-	sample   func(*admit.Rule) [][]byte // returns values of the rule's nodes; nil: there is no server
-	override string                     // the user's name for AllowWeak; "": the rule is only tried, and may be weak
-	last     *admit.Rule                // the last rule that was vetted
+	Replaces *admit.Rule // the installed rule of the same name; nil: none. Edit sets it
+	Renews   bool        // the user asks only for the meaning of a new rule
+
+	sample   sampler     // nil: there is no server
+	override string      // the user's name for AllowWeak; "": the rule is only tried, and may be weak
+	last     *admit.Rule // the last rule that was vetted
 }
 
 // ForWrite prepares the vetting of a rule that a server is to store. Override is the user's name for AllowWeak.
@@ -89,6 +92,9 @@ func (v *Vetting) Accept(r *admit.Rule) error {
 	}
 	r.Format = cmp.Or(r.Format, format)
 	v.Check(r)
+	if err := keepReads(r, v.Replaces, v.sample); err != nil {
+		return err
+	}
 	if format != "" {
 		v.Warnings = append(v.Warnings, "the rule gets the format "+format+", which its existing nodes have")
 	}
@@ -122,8 +128,14 @@ func (v *Vetting) Edit(wanted Edits) Change {
 		if err := json.Unmarshal(next, &r); err != nil {
 			return nil, err
 		}
+		v.Replaces, _ = admit.ParseRule("", current) // nil for a broken rule
 		if err := v.Accept(&r); err != nil {
 			return nil, err
+		}
+		if v.Renews {
+			if err := v.endReads(&r); err != nil {
+				return nil, err
+			}
 		}
 		if was := new(Named); json.Unmarshal(current, was) == nil {
 			v.Warnings = append(v.Warnings, surprises(*was, Named{Rule: r})...)

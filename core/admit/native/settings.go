@@ -22,7 +22,7 @@ type SettingsSchema struct {
 func CompileSettingsSchema(text string) (*SettingsSchema, error) {
 	s := new(SettingsSchema)
 	err := CheckNew(Rule{Schema: []byte(text)})
-	if err == nil && SchemaMemory(Rule{Schema: []byte(text)}) > maxSettingsSchemaMemory {
+	if err == nil && Memory(Rule{Schema: []byte(text)}) > maxSettingsSchemaMemory {
 		err = fmt.Errorf("it would take more than %d MiB of memory", maxSettingsSchemaMemory>>20)
 	}
 	if err == nil {

@@ -112,7 +112,7 @@ func (c *team) countRevisions() {
 }
 
 func (c *team) installRule() {
-	c.run("validator", "install", "small", "--path", c.path("count"), "--cel", "new < 5")
+	c.run("validator", "install", "small", "--path", c.path("count"), "--format", "json", "--cel", "new < 5")
 	must(c.t, c.breakRule(c.t.Context(), 0))
 }
 

@@ -63,7 +63,7 @@ func TestExampleFolder(t *testing.T) {
 	run(ok, "validator", "export", exported)
 	run("0 added, 0 changed, 0 removed, 4 unchanged\n"+ok, "validator", "apply", "-f", exported)
 
-	clitest.WriteFile(t, folder, "remote.rule.yaml", "paths: [/remote]\ncel: new > 0")
+	clitest.WriteFile(t, folder, "remote.rule.yaml", "paths: [/remote]\nformat: json\ncel: new > 0")
 	clitest.WriteFile(t, folder, "services.schema.yaml", "properties: {image: {type: string}, replicas: {type: integer, default: 2}}")
 	run("error: 1 of 10", "validator", "test", "-f", folder)
 }

@@ -150,6 +150,9 @@ func (a *application) plan(ctx context.Context, c *client.Client, folder []*file
 			}
 			from.KeepMeaning(&r.Named, r.keys)
 		}
+		if err := from.KeepReads(ctx, c, &r.Named); err != nil {
+			return nil, fmt.Errorf("%s: %w", r.file, err)
+		}
 		wanted[i] = r.Wanted
 	}
 	p, err := rules.NewPlan(from, wanted)

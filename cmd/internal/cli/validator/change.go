@@ -45,6 +45,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 				if r, err := rules.Read(ctx, c, name); err == nil && rules.IsRenewed(r.Rule) {
 					return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 				}
+				v.Renews = true
 			}
 			change := func(current []byte) ([]byte, error) {
 				fitted, err := from.expressions.fit(wanted, from.flags, current)

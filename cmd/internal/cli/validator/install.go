@@ -3,6 +3,7 @@ package validator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -134,6 +135,12 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 		}
 		r.name = in.Name
 		in.vetting.ForWrite(ctx, c, "--allow-weak")
+		switch installed, _, err := c.Get(ctx, in.Path()); {
+		case err == nil:
+			in.vetting.Replaces, _ = admit.ParseRule(in.Name, installed) // nil for a broken rule
+		case errors.Is(err, sdk.CodeConnectionLoss):
+			return err
+		}
 		return in.impact.change(ctx, env, c, r, func() error { return in.commit(ctx, env, c, r) })
 	})
 }

@@ -32,7 +32,7 @@ func TestRuleKeepsItsFormatUnlessARequestNamesOne(t *testing.T) {
 			format *string
 			data   string
 		}{{nil, "\x08\x50"}, {new("toml"), "port = 80"}, {new(""), "port: 80"}} {
-			must(Rules{}.Rewrite(ctx, c, &http.Rule{Name: "r", Paths: rule.Paths, CEL: "new.port > 1", Format: step.format}))
+			must(Rules{}.Rewrite(ctx, c, &http.Rule{Name: "r", Paths: rule.Paths, CEL: "new.port > 1", Format: step.format, AllowWeak: true}))
 			_, err := c.Do(ctx, sdk.Op{Kind: sdk.OpSetData, Path: "/c/good", Data: []byte(step.data), Version: sdk.AnyVersion})
 			must(err)
 		}

@@ -1,6 +1,11 @@
 package expression
 
-import "cel.dev/cel-go/cel"
+import (
+	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/common/types"
+)
 
 // Usage says what some expressions look at.
 type Usage struct {
@@ -19,7 +24,20 @@ func UsageOf(texts []string) (u Usage) {
 			continue
 		}
 		u.NonObjects = u.NonObjects || len(findObjects(s.checked.NativeRep())) > 0
-		u.Parsed = u.Parsed || s.usesAny("new", "old")
+		for name, use := range freeVariables(s.checked.NativeRep()) {
+			u.Parsed = u.Parsed || name == "new" || name == "old" && !isComparedWithNull(use)
+		}
 	}
 	return u
+}
+
+// isComparedWithNull reports whether an expression only asks if some data is absent.
+func isComparedWithNull(e ast.NavigableExpr) bool {
+	outer, ok := e.Parent()
+	if !ok {
+		return false
+	}
+	name, args := outer.AsCall().FunctionName(), outer.AsCall().Args()
+	return (name == operators.Equals || name == operators.NotEquals) &&
+		(args[0].AsLiteral() == types.NullValue || args[1].AsLiteral() == types.NullValue)
 }
