@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -257,4 +258,55 @@ func TestAnOlderKernelConfinesWhatItCan(t *testing.T) {
 			m.refuses("cat n1/key")
 		}
 	}
+}
+
+func TestTheParentOfTheTemporaryDirectoryIsNoNewFile(t *testing.T) {
+	m := newMember(t)
+	m.limits.Wanted = []string{"tmp"}
+	sandbox, finish := m.start("true")
+	defer finish()
+	if err := sandbox.Outdated(m.limits); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestANewPortOutdatesASandbox(t *testing.T) {
+	m := newMember(t)
+	m.limits.Ports = []int{7000, 7001}
+	sandbox, finish := m.start("true")
+	defer finish()
+	m.limits.Ports = []int{7001}
+	fewer := sandbox.Outdated(m.limits)
+	m.limits.Ports = []int{7001, 7002}
+	if more := sandbox.Outdated(m.limits); fewer != nil || fmt.Sprint(more) != "port 7002 now belongs to the member" {
+		t.Errorf("%v and then %v", fewer, more)
+	}
+}
+
+// This plays an init function of a program that embeds the server. Variables are initialized before the launcher runs.
+var _ = func() bool {
+	switch os.Getenv(envPrefix + "INIT") {
+	case "exits":
+		os.Exit(0)
+	case "blocks":
+		time.Sleep(time.Minute)
+	}
+	return true
+}()
+
+func TestAnInitFunctionThatExitsOrBlocksFailsTheStart(t *testing.T) {
+	m := newMember(t)
+	defer func(real time.Duration) { launchTimeout = real }(launchTimeout)
+	expect := func(fault, want string) {
+		cmd := exec.Command("true")
+		cmd.Env = []string{"INIT=" + fault}
+		_, err := Start(cmd, "tmp/run-1", m.limits, cmd.Start)
+		_ = cmd.Wait()
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("init %s: %v, want %s", fault, err, want)
+		}
+	}
+	expect("exits", "ended before it started")
+	launchTimeout = 10 * time.Millisecond
+	expect("blocks", "has not started it within")
 }

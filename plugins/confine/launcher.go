@@ -14,22 +14,27 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	ll "github.com/landlock-lsm/go-landlock/landlock/syscall"
 	"golang.org/x/sys/unix"
 )
 
 // The launcher's arguments are launcherName, the number of its first own descriptor, the program, and the program's
-// argv. Its descriptors are the ruleset, a pipe for its error, and perhaps the program. The pipe gets a text, or the number
-// of the error of execve.
+// argv. Its descriptors are the ruleset, a pipe for its error, and perhaps the program. The pipe gets the text of an error, or
+// confined and then the number of the error of execve, if there is any.
 const (
 	launcherName  = "grove-confine"
 	ownExecutable = "/proc/self/exe"
 	firstExtra    = 3 // the descriptor of the first of exec.Cmd.ExtraFiles
+	confined      = "confined "
 
 	// envPrefix hides the program's variables from the launcher, which must not obey LD_PRELOAD or GODEBUG.
 	envPrefix = "GROVE_CONFINED_"
 )
+
+// launchTimeout limits the launcher's start, which includes init functions of a program that embeds the server.
+var launchTimeout = 30 * time.Second
 
 func init() {
 	if len(os.Args) < 4 || os.Args[0] != launcherName {
@@ -44,6 +49,7 @@ func init() {
 	if err := confineThread(first); err != nil {
 		report = err.Error()
 	} else {
+		_, _ = unix.Write(first+1, []byte(confined)) // the member may have died
 		errno, _ := errors.AsType[syscall.Errno](syscall.Exec(os.Args[2], os.Args[3:], programEnv()))
 		report = strconv.Itoa(int(errno))
 	}
@@ -82,14 +88,35 @@ func launch(cmd *exec.Cmd, rules *os.File, start func() error) error {
 		return err
 	}
 	_ = theirs.Close() // so that the pipe ends with the launcher's execve
-	report, err := io.ReadAll(reports)
-	if err != nil || len(report) == 0 {
+	if err := awaitLauncher(reports, path); err != nil {
+		_ = cmd.Process.Kill() // it may have ended
 		return err
 	}
-	if errno, err := strconv.Atoi(string(report)); err == nil {
-		return &fs.PathError{Op: "fork/exec", Path: path, Err: syscall.Errno(errno)}
+	return nil
+}
+
+// awaitLauncher reads the launcher's pipe to its end, and returns nil if the launcher has executed the program.
+func awaitLauncher(reports *os.File, program string) error {
+	const remedy = "if a program embeds the server, its init functions must not block or exit"
+	if err := reports.SetReadDeadline(time.Now().Add(launchTimeout)); err != nil {
+		return err
 	}
-	return fmt.Errorf("confine the process: %s", report)
+	report, err := io.ReadAll(reports)
+	number, isConfined := strings.CutPrefix(string(report), confined)
+	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return fmt.Errorf("confine the process: the server's executable has not started it within %v; %s", launchTimeout, remedy)
+	case err != nil:
+		return err
+	case len(report) == 0:
+		return fmt.Errorf("confine the process: the server's executable ended before it started the process; %s", remedy)
+	case !isConfined:
+		return fmt.Errorf("confine the process: %s", report)
+	case number == "":
+		return nil
+	}
+	errno, _ := strconv.Atoi(number) // the launcher has written it
+	return &fs.PathError{Op: "fork/exec", Path: program, Err: syscall.Errno(errno)}
 }
 
 // programEnv returns the launcher's variables under their real names.

@@ -37,7 +37,7 @@ type layout struct {
 }
 
 // newLayout looks up the paths of limits, and those through which any process could reach the member.
-func newLayout(limits Limits) *layout {
+func newLayout(limits Limits, tempDir string) *layout {
 	l := &layout{marks: map[fileID]mark{}, causes: map[fileID]string{}, names: map[fileID][]string{}, mounts: readMounts()}
 	for _, path := range []string{"/dev/tty", "/proc/self/fd/1", "/proc/self/fd/2"} { // the terminal and the log
 		l.add(path, private, abovePrivate)
@@ -55,6 +55,7 @@ func newLayout(limits Limits) *layout {
 	for _, path := range limits.ReadOnly {
 		l.add(path, readOnly, aboveReadOnly)
 	}
+	l.follow(tempDir, 0, abovePrivate) // the directories beside it belong to other processes
 	for _, path := range limits.Wanted {
 		l.follow(path, 0, 0)
 	}

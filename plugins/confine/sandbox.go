@@ -19,6 +19,8 @@ var systemFiles = []string{"/etc/resolv.conf", "/etc/hosts"}
 type Sandbox struct {
 	granted map[fileID]bool // nil for a process without rules
 	denied  []string        // the wanted paths that the process could not read when it started
+	tempDir string
+	isOpen  func(port int) bool // false also if the kernel cannot close a port, because a restart would not help
 }
 
 // Start changes cmd so that it runs within limits, calls start, and restores cmd. start must start the command. Start
@@ -39,17 +41,17 @@ func Start(cmd *exec.Cmd, tempDir string, limits Limits, start func() error) (*S
 	if err := rules.allowFiles(cmd.Path, tempDir, limits); err != nil {
 		return nil, fmt.Errorf("confine the process: %w", err)
 	}
-	sandbox := &Sandbox{granted: rules.granted}
+	sandbox := &Sandbox{granted: rules.granted, tempDir: tempDir}
+	sandbox.isOpen = func(port int) bool { return abi >= abiPorts && !slices.Contains(limits.Ports, port) }
 	sandbox.denied = sandbox.unreadable(rules.layout, limits)
 	return sandbox, launch(cmd, rules.file, start)
 }
 
 // allowFiles adds the rules for all files.
 func (r *ruleset) allowFiles(program, tempDir string, limits Limits) error {
-	r.layout = newLayout(limits)
+	r.layout = newLayout(limits, tempDir)
 	r.tempName = withoutNumber(filepath.Base(tempDir))
 	r.layout.follow(program, 0, 0)
-	r.layout.follow(tempDir, 0, abovePrivate)
 	if err := r.allowAround(unix.AT_FDCWD, "/", allRights); err != nil {
 		return err
 	}
@@ -59,13 +61,16 @@ func (r *ruleset) allowFiles(program, tempDir string, limits Limits) error {
 	return r.allowPath(tempDir, unix.S_IFDIR, allRights)
 }
 
-// Outdated returns why the process needs new rules, or nil. It needs them if it can read a path that has become private, or
-// if a wanted file was created or replaced beside a private path.
+// Outdated returns why the process needs new rules, or nil. It needs them if it can use a path or a port that has become
+// private, or if a wanted file was created or replaced beside a private path.
 func (s *Sandbox) Outdated(limits Limits) error {
 	if s.granted == nil {
 		return nil
 	}
-	now := newLayout(limits)
+	if i := slices.IndexFunc(limits.Ports, s.isOpen); i >= 0 {
+		return fmt.Errorf("port %d now belongs to the member", limits.Ports[i])
+	}
+	now := newLayout(limits, s.tempDir)
 	for id, path := range now.causes {
 		if s.granted[id] {
 			return fmt.Errorf("%s now belongs to the member", path)

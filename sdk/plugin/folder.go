@@ -120,8 +120,7 @@ func sweep(base string, log *slog.Logger) {
 		if !entry.IsDir() || !strings.HasPrefix(entry.Name(), folderPrefix) || !abandoned(path) {
 			continue
 		}
-		mark, _ := os.ReadFile(filepath.Join(path, groupName)) // missing if no process has started
-		children.EndMarked(string(mark))
+		children.EndMarked(notedGroup(path))
 		if err := os.RemoveAll(path); err != nil {
 			log.Debug("cannot remove the temporary folder of an earlier server", "folder", path, "error", err)
 			continue

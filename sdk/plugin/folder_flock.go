@@ -44,3 +44,19 @@ func abandoned(path string) bool {
 	locked, err := mark.TryLock()
 	return err == nil && locked
 }
+
+// notedGroup returns what noteGroup has written into a folder, or "". The plugin may have replaced the file with a pipe, or
+// with a link to the file of another plugin.
+func notedGroup(path string) string {
+	const maxMark = 256 // bytes
+	file, err := os.OpenFile(filepath.Join(path, groupName), os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if err != nil { // missing if no process has started
+		return ""
+	}
+	defer file.Close()
+	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	mark, _ := io.ReadAll(io.LimitReader(file, maxMark)) // a damaged mark matches no process
+	return string(mark)
+}

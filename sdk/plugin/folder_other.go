@@ -12,3 +12,5 @@ import (
 func markFolder(path string) (io.Closer, error) { return os.Create(filepath.Join(path, markName)) }
 
 func abandoned(string) bool { return false }
+
+func notedGroup(string) string { return "" }

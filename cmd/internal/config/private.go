@@ -42,12 +42,15 @@ func (c *Config) KeyCommandWords() []string {
 	return append(splitWords(c.Keys.Command), c.Keys.Command...)
 }
 
-// ServiceSecrets returns the paths at which the packages, the unit of systemd and the chart keep secrets and backups that no
-// setting names.
+// ServiceSecrets returns the paths at which the packages, the units of systemd, the chart and the manual keep secrets and
+// backups that no setting names.
 func ServiceSecrets() []string {
-	dir := filepath.Dir(service.file)
-	return []string{
-		service.unit, service.unit + ".d", filepath.Join(dir, "backup.login"), filepath.Join(dir, "backup.env"), "/var/backups/grove",
+	paths := []string{
+		service.unit, service.unit + ".d", "/var/backups/grove", "/srv/grove-backup",
 		"/etc/grove-tls", "/etc/grove-admin", "/etc/grove-super",
 	}
+	for _, name := range []string{"backup.login", "backup.env", "backup.key", "nightly", "follow.login", "follow.env", "bucket.conf"} {
+		paths = append(paths, filepath.Join(filepath.Dir(service.file), name))
+	}
+	return paths
 }

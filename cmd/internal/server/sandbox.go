@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"debug/elf"
 	"maps"
 	"net"
@@ -47,7 +48,7 @@ func isTrusted(f config.Frontend) bool {
 func (s sandboxes) limits(f config.Frontend, cfg *config.Config) confine.Limits {
 	limits := confine.Limits{
 		Private: slices.Concat([]string{s.opts.ConfigFile, s.opts.VotersFile}, s.unnamedSecrets()),
-		Ports:   s.portsWithoutLogin(),
+		Ports:   slices.Concat(s.portsWithoutLogin(), s.portsOfOthers(f, cfg)),
 		Wanted:  wantedPaths(f),
 	}
 	if s.opts.ReloadSocket != "" {
@@ -82,7 +83,8 @@ func distinct(paths []string) []string {
 // unnamedSecrets returns the secrets that Grove keeps on this machine, and that no setting names.
 func (s sandboxes) unnamedSecrets() []string {
 	paths := slices.Concat(config.ServiceSecrets(), clusterSecrets(s.opts.ConfigFile))
-	if dir, err := os.UserConfigDir(); err == nil { // the logins that 'grove login' has saved
+	paths = append(paths, "/run/user/"+strconv.Itoa(os.Geteuid())) // the sockets and credentials of the user's session
+	if dir, err := os.UserConfigDir(); err == nil {                // the logins that 'grove login' has saved
 		paths = append(paths, filepath.Join(dir, "grove", "profiles"))
 	}
 	return slices.DeleteFunc(paths, func(path string) bool { return !exists(path) })
@@ -105,7 +107,7 @@ func clusterSecrets(file string) (paths []string) {
 	if filepath.Base(members) != "members" {
 		return paths
 	}
-	for _, name := range []string{"authority", "users", "data.key"} {
+	for _, name := range []string{"authority", "users", "data.key", "nightly", "backup"} {
 		paths = append(paths, filepath.Join(filepath.Dir(members), name))
 	}
 	others, _ := os.ReadDir(members) // a frontend cannot use the entries of a directory that the member cannot list
@@ -210,7 +212,7 @@ func textsIn(value any) (texts []string) {
 }
 
 // portsWithoutLogin returns the member's ports at which a frontend could do more than its grants allow.
-func (s sandboxes) portsWithoutLogin() (ports []int) {
+func (s sandboxes) portsWithoutLogin() []int {
 	cfg := s.initial
 	var addresses []string
 	add := func(listeners ...net.Listener) {
@@ -237,6 +239,40 @@ func (s sandboxes) portsWithoutLogin() (ports []int) {
 			addresses = append(addresses, cfg.NATS.Listen)
 		}
 	}
+	return portsOf(addresses)
+}
+
+// portsOfOthers returns the ports at which f could use the grants of another frontend without a login.
+func (s sandboxes) portsOfOthers(f config.Frontend, cfg *config.Config) []int {
+	if s.initial.RequireLogin {
+		return nil
+	}
+	all := cfg.Frontends
+	if now := s.inForce.Load(); now != nil {
+		all = slices.Concat(all, now.Frontends)
+	}
+	var addresses []string
+	for _, other := range all {
+		if other.Name != f.Name {
+			addresses = append(addresses, listenAddress(other))
+		}
+	}
+	return portsOf(addresses)
+}
+
+// listenAddress returns the address at which a frontend listens, or "" if its entry does not tell.
+func listenAddress(f config.Frontend) string {
+	var byDefault string
+	switch protocol := f.GroveProtocol(); {
+	case protocol == config.EtcdName:
+		byDefault = ":2379"
+	case protocol == "nats" && f.Text("url") == "":
+		byDefault = ":4222"
+	}
+	return cmp.Or(f.Listen, f.Text("listen"), byDefault)
+}
+
+func portsOf(addresses []string) (ports []int) {
 	for _, address := range addresses {
 		_, text, _ := net.SplitHostPort(address) // an empty address has no port
 		if port, _ := strconv.Atoi(text); port > 0 {
