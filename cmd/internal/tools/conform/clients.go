@@ -71,6 +71,7 @@ func (t *trial) because(ctx context.Context, err error) error {
 
 func (t *trial) play(ctx context.Context) error {
 	if len(t.subject.Client) > 0 {
+		t.witness.findings.began.Store(true)
 		return t.command(ctx)
 	}
 	conn, err := t.connect(ctx)

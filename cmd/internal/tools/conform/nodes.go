@@ -39,18 +39,30 @@ func plant(ctx context.Context, host sdk.Host, seeds []Seed) error {
 	return nil
 }
 
-// findings notes whether the program has had any data for its clients. A parent that it creates or checks at its start
-// does not count, because that node has no data.
+// findings notes whether the program has had any data for its clients.
 type findings struct {
 	seeds []Seed
 	asked atomic.Bool // the program has read or written nodes or keys
-	found atomic.Bool // it has read or written data, or has asked for a seed or for the children of a seed's parent
+	began atomic.Bool // the first client has started
+	found atomic.Bool // since then, the program has read or written data, created a node, or asked for a seed or its siblings
+	early atomic.Bool // it had data before the first client
 }
 
 func (f *findings) note(found bool) {
 	f.asked.Store(true)
-	if found {
+	switch {
+	case found && f.began.Load():
 		f.found.Store(true)
+	case found:
+		f.early.Store(true)
+	}
+}
+
+// noteWrite counts a node without data too, such as a lock. A parent that the program creates at its start does not count.
+func (f *findings) noteWrite(kind sdk.OpKind, code sdk.Code) {
+	creates := []sdk.OpKind{sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpPut}
+	if code == sdk.OK && slices.Contains(creates, kind) && f.began.Load() {
+		f.note(true)
 	}
 }
 
@@ -68,11 +80,14 @@ func (f *findings) noteOp(op *sdk.Op) {
 
 func isPut(step sdk.KeyStep) bool { return step.Kind == sdk.KeyPut }
 
-func (f *findings) noteResult(result *sdk.Result) {
+func (f *findings) noteReply(reply *sdk.Message) {
+	result := &reply.Result
+	f.noteWrite(reply.Kind, reply.Code)
 	if len(result.Data) > 0 || hasKeys(result.Keys) {
 		f.note(true)
 	}
 	for _, part := range result.Multi {
+		f.noteWrite(part.Kind, part.Code)
 		if len(part.Data) > 0 {
 			f.note(true)
 		}
@@ -100,6 +115,8 @@ func nodes(_ context.Context, t *trial) error {
 		return none("no check has seen an answer; that needs --client, and --seed for a program that only reads")
 	case seen.found.Load():
 		return nil
+	case seen.early.Load():
+		return none("the program had data only before its first client, so it may answer from a copy")
 	case !seen.asked.Load() && len(t.witness.followed(0)) > 0:
 		return none("the program only follows changes")
 	case !seen.asked.Load() && t.subject.grantsAny("backup", "reconfig", "leader", "tokens", "streams"):

@@ -169,7 +169,7 @@ func (s seenSession) Next(ctx context.Context, dst []sdk.Message) (int, error) {
 	}
 	for _, m := range dst[:n] {
 		if m.Kind != sdk.OpSASL { // its data is a step of a login
-			s.witness.findings.noteResult(&m.Result)
+			s.witness.findings.noteReply(&m)
 		}
 		if m.Kind == sdk.OpAuth && slices.Contains(m.Result.Who, sdk.Identity{Scheme: sdk.SchemeSASL, ID: testUser}) {
 			s.witness.loggedIn.Store(true)
