@@ -289,7 +289,7 @@ var _ = func() bool {
 	case "exits":
 		os.Exit(0)
 	case "blocks":
-		time.Sleep(time.Minute)
+		_ = unix.Kill(os.Getpid(), unix.SIGSTOP) // until the test kills the process
 	}
 	return true
 }()

@@ -21,8 +21,8 @@ import (
 )
 
 // The launcher's arguments are launcherName, the number of its first own descriptor, the program, and the program's
-// argv. Its descriptors are the ruleset, a pipe for its error, and perhaps the program. The pipe gets the text of an error, or
-// confined and then the number of the error of execve, if there is any.
+// argv. Its descriptors are the ruleset, a pipe for its error, and perhaps the program. The pipe gets the text of an
+// error, or confined and then the number of the error of execve, if there is any.
 const (
 	launcherName  = "grove-confine"
 	ownExecutable = "/proc/self/exe"
