@@ -16,7 +16,7 @@ var serverless = []string{
 	"backup rescue", "backup verify",
 	"completion", "config", "flags", "frontend conform", "frontend copy", "frontend etcd", "frontend host", "frontend nats",
 	"frontend new", "frontend proto", "frontend soak", "help", "init", "key", "log", "manual", "nats asyncapi", "profile", "reload",
-	"snapshot", "soak", "user recover", "validator bench", "validator new", "validator test", "version",
+	"snapshot", "soak", "user recover", "validator bench", "validator inspect", "validator new", "validator test", "version",
 	"etcd keep-leases", // only 'etcd copy' starts it, and has waited for both stores
 }
 
@@ -44,7 +44,7 @@ var ignoredFlags = []struct {
 	{[]string{"config import"}, []string{"json"}, "", "it prints only text", false},
 	{[]string{"validator test", "validator bench"}, []string{"json"}, "folder", "it prints only text", false},
 	{
-		[]string{"validator test", "validator bench", "validator new"},
+		[]string{"validator test", "validator bench", "validator inspect", "validator new"},
 		[]string{"server", "admin", "user", "token", "auth", "sasl", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name", "timeout"}, "",
 		"it connects to no server", false,
 	},

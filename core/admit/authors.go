@@ -36,8 +36,11 @@ func (d *Door) checkSight(set *ruleset, who []sdk.Identity, rule *Rule) error {
 			return s.allows(path, acl)
 		})
 	}
-	for _, patterns := range [][]string{rule.Paths, {rule.ParamsPattern()}} {
-		paths := d.someNodes(patterns)
+	// With new patterns, the refusal would tell the client which private nodes exist.
+	installed := append(slices.Clip(set.rules[at].Paths), set.rules[at].ParamsPattern())
+	isNew := func(pattern string) bool { return !slices.Contains(installed, pattern) }
+	for _, patterns := range [][]string{slices.Clone(rule.Paths), {rule.ParamsPattern()}} {
+		paths := d.someNodes(slices.DeleteFunc(patterns, isNew))
 		if seesAny(&set.rules[at].author, paths) && !seesAny(&next, paths) {
 			return errors.New("it would refuse every write, because a rule has the permissions of the client that changed it last, " +
 				"and this login may not read the rule's nodes: use a login that may")

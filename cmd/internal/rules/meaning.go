@@ -65,7 +65,7 @@ func (in *Installed) KeepMeaning(r *Named, file map[string]json.RawMessage) bool
 	if file["strict"] == nil {
 		kept.Strict = was.Strict
 	}
-	if kept.Reads == "" && was.Reads == admit.ReadsNone { // a file without the key has meant that until feature level 9
+	if kept.Reads == "" && was.Reads == admit.ReadsNone && was.Module == "" { // a module would stay blind
 		kept.Reads = was.Reads
 	}
 	data, err := json.Marshal(kept)

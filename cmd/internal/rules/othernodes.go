@@ -81,10 +81,28 @@ func checkParams(ctx context.Context, server Requester, current, next []byte) er
 		return nil
 	}
 	lack := lackOfParams(ctx, server, is)
+	if lack == nil {
+		lack = misreadNodes(ctx, server, was, is)
+	}
 	if lack == nil || lackOfParams(ctx, server, was) != nil {
 		return nil
 	}
 	return fmt.Errorf("the rule would refuse every write, because %w", lack)
+}
+
+// misreadNodes returns an error if a changed rule could no longer parse other nodes that it reads.
+func misreadNodes(ctx context.Context, server Requester, was, is *admit.Rule) error {
+	if is.Mode != admit.Enforce || is.Format == was.Format && is.Level7Reads == was.Level7Reads {
+		return nil
+	}
+	patterns, _ := is.OtherNodes()
+	for _, pattern := range patterns {
+		s := takeSample(ctx, server, &admit.Rule{Paths: []string{pattern}})
+		if !s.partial && slices.ContainsFunc(s.values, was.CanParseParams) && !slices.ContainsFunc(s.values, is.CanParseParams) {
+			return fmt.Errorf("it could no longer parse %s: convert that data, or keep a format that fits it", pattern)
+		}
+	}
+	return nil
 }
 
 // lackOfParams returns an error if it is certain that a rule finds no parameters that it can parse.

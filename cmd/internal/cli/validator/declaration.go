@@ -137,7 +137,7 @@ type describedRule struct {
 // described returns a rule for printing, with the reads and the kinds that it leaves to its loaded module.
 func described(r rules.Named, origin admit.Origin) describedRule {
 	r.Reads = cmp.Or(r.Reads, origin.ModuleReads)
-	if origin.Declaration != nil && len(r.Kinds) == 0 {
+	if origin.Declaration != nil && len(origin.Declaration.Kinds) > 0 { // a module sees no other kinds
 		r.Kinds = origin.Declaration.Kinds
 	}
 	return describedRule{r, origin}

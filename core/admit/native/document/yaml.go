@@ -33,7 +33,7 @@ func (c *converter) document(data []byte) (any, error) {
 	var root, second yaml.Node
 	decoder := yaml.NewDecoder(bytes.NewReader(asYAML11(data)))
 	switch err := decoder.Decode(&root); {
-	case errors.Is(err, io.EOF) && len(data) > 0: // there are only comments
+	case errors.Is(err, io.EOF) && hasComment(data):
 		return nil, nil
 	case err != nil:
 		return nil, yamlError(data, err)
@@ -48,6 +48,9 @@ func (c *converter) document(data []byte) (any, error) {
 	return c.value(root.Content[0], 0)
 }
 
+// hasComment reports whether YAML without a value has a comment. Otherwise it is blank, as after a template has failed.
+func hasComment(data []byte) bool { return bytes.ContainsRune(data, '#') }
+
 // documents returns the list of the documents. It leaves out empty ones, as after a last "---".
 func (c *converter) documents(data []byte) (any, error) {
 	if err := checkUTF8(data); err != nil {
@@ -58,7 +61,7 @@ func (c *converter) documents(data []byte) (any, error) {
 	for {
 		var root yaml.Node
 		switch err := decoder.Decode(&root); {
-		case errors.Is(err, io.EOF) && len(data) > 0:
+		case errors.Is(err, io.EOF) && (len(list) > 0 || hasComment(data)):
 			return list, nil
 		case err != nil:
 			return nil, yamlError(data, err)
