@@ -181,7 +181,7 @@ func TestLoadRefusesNonsense(t *testing.T) {
 		"negative floor":     func(b []byte) { b[8] = 0x80 },
 		"zxid at floor":      func(b []byte) { b[first+7] = 3 },
 		"zxid not growing":   func(b []byte) { b[first+7] = 6 },
-		"unknown kind":       func(b []byte) { b[change] = 5 },
+		"unknown kind":       func(b []byte) { b[change] = byte(feed.Omitted) + 1 },
 		"no kind":            func(b []byte) { b[change] = 0 },
 		"negative path":      func(b []byte) { b[change+13] = 0xff },
 		"data below null":    func(b []byte) { b[change+20] = 0xfe },
