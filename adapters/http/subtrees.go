@@ -52,6 +52,7 @@ type WriteOptions struct {
 type PlanOptions struct {
 	DryRun          bool `json:"dry_run"`           // the server judges the steps, and changes nothing
 	AllowNewReaders bool `json:"allow_new_readers"` // otherwise nothing is written if data leaves its space, or gets new readers
+	Split           bool `json:"split"`             // otherwise nothing is written if the plan needs several transactions
 
 	Fingerprint *string `json:"fingerprint"` // of a dry run: the server refuses a plan with another one
 }
@@ -153,6 +154,9 @@ func (s subtrees) copyTree(c *call, wanted *copying) (any, error) {
 	}
 	if wanted.Move && (wanted.Overwrite || wanted.Delete) {
 		return nil, bad("a move replaces no node; leave out overwrite and delete")
+	}
+	if wanted.Move && wanted.Split {
+		return nil, bad("a move is always one transaction; leave out split")
 	}
 	wanted.WriteOptions.Delete, wanted.WriteOptions.Move = wanted.Delete, wanted.Move
 	return s.subtreeTask(c, wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {

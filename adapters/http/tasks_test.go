@@ -107,6 +107,7 @@ func TestTasks(t *testing.T) {
 		for _, test := range [][3]string{
 			{"GET", "/v1/export?path=/a&format=xml"}, {"POST", "/v1/import", `{}`}, {"POST", "/v1/copy", `{"from":"/a","to":"/a"}`},
 			{"GET", "/v1/transaction?path=/a"}, {"GET", "/v1/transactions?path=/a&limit=101"}, {"POST", "/v1/revert", `{"path":"/a"}`},
+			{"POST", "/v1/copy", `{"from":"/a","to":"/b","move":true,"split":true}`},
 			{"POST", "/v1/copy", `{"from":"/a","to":"b"}`}, {"PUT", "/v1/validators", `{"name":"r","mode":"on"}`},
 			{"PUT", "/v1/validators", `{"name":"r","mode":"off","cel":"true"}`}, {"POST", "/v1/validators", `{"name":"r","mode":"enforce"}`},
 		} {

@@ -105,7 +105,6 @@ func (s *subtreeRollback) print(out *cli.Output, r *rollback.Rollback, plan *dir
 	count := make(map[string]int)
 	for i, c := range plan.Changes {
 		count[c.Do]++
-		c.Diff = ""
 		if s.write.DryRun || i < plan.Applied {
 			lines = append(lines, fmt.Sprintf("%-6s %s", c.Do, c.Path))
 		}

@@ -51,6 +51,7 @@ type Import struct {
 	MaxBytes int    // if set, a larger change is subtree.ErrTooLarge
 
 	NamesOnly   bool // a dry run shows no diffs and no reasons of rules
+	NoDiffs     bool // a dry run computes no diffs
 	SkipRefused bool // write the changes that the rules accept, in several transactions if necessary
 
 	cluster *subtree.Cluster
@@ -158,7 +159,7 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 		plan.Transactions = max(whole.size()/batching.Bytes+1, 2)
 	}
 	plan.MoreRefusals = im.more
-	if im.DryRun && !im.NamesOnly {
+	if im.DryRun && !im.NamesOnly && !im.NoDiffs {
 		plan.addDiffs()
 	}
 	if err != nil || im.DryRun {

@@ -163,7 +163,7 @@ func (r *Rollback) guardRevert(ctx context.Context) error {
 // with an error.
 func (r *Rollback) Write(ctx context.Context, im *dirimport.Import) (*dirimport.Plan, error) {
 	defer timeout.Pause(ctx)()
-	im.Client, im.Root = r.client, r.root
+	im.Client, im.Root, im.NoDiffs = r.client, r.root, true // any node may hold a secret
 	return im.Rewrite(ctx, r.cluster, r.guards, r.Targets)
 }
 

@@ -26,7 +26,7 @@ func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, option
 	im := newImport(options.PlanOptions)
 	im.Client = &lister{session: session{caller: c}, limit: 2 * maxNodes} // of the source and the destination
 	im.Copy = &dirimport.Copy{From: from, Recursive: true, Move: options.Move, AllowNewReaders: options.AllowNewReaders}
-	im.Root, im.OnlyNew, im.Delete, im.Split = to, !options.Overwrite && !options.Move, options.Delete, !options.Move
+	im.Root, im.OnlyNew, im.Delete = to, !options.Overwrite && !options.Move, options.Delete
 	plan, err := im.Run(ctx)
 	return answer(plan, im.DryRun, err)
 }
@@ -77,7 +77,7 @@ func (Subtrees) Transaction(ctx context.Context, c http.Caller, path string, zxi
 
 // newImport returns the options with which a task writes. The operations of the largest file have about twice its size.
 func newImport(options http.PlanOptions) *dirimport.Import {
-	im := &dirimport.Import{DryRun: options.DryRun, Split: true, MaxBytes: 2 * http.MaxFile}
+	im := &dirimport.Import{DryRun: options.DryRun, Split: options.Split, NoDiffs: true, MaxBytes: 2 * http.MaxFile}
 	if options.Fingerprint != nil {
 		im.Reviewed = cmp.Or(*options.Fingerprint, "none")
 	}
@@ -86,7 +86,7 @@ func newImport(options http.PlanOptions) *dirimport.Import {
 
 // inOptions replaces the flags in a message with the options of the API.
 var inOptions = strings.NewReplacer(protection.AllowFlag, "the option allow_new_readers", "--delete", "the option delete",
-	"; --parents creates the missing parents", "")
+	"; --parents creates the missing parents", "", "--split allows", "the option split allows")
 
 // answer converts the outcome of a plan. A dry run answers with the plan even if the server would refuse it.
 func answer(plan *dirimport.Plan, dryRun bool, err error) (*http.Plan, error) {
@@ -97,7 +97,7 @@ func answer(plan *dirimport.Plan, dryRun bool, err error) (*http.Plan, error) {
 	case errors.Is(err, dirimport.ErrChangedMeanwhile):
 		err = codedError{err, sdk.CodeBadVersion}
 	case errors.Is(err, batching.ErrTooLarge):
-		err = codedError{err, sdk.CodeTooLarge}
+		err = codedError{reworded{err}, sdk.CodeTooLarge}
 	default:
 		err = reworded{explain(err)}
 	}
