@@ -22,8 +22,8 @@ import (
 const importDirHelp = `With DIR and PATH, store each file of the directory in a node below PATH, byte for byte, in one transaction. The command
 skips unchanged files and .git, and follows symbolic links that stay inside DIR. If a rule refuses a file, nothing is
 written. --dry-run prints a diff, and exits with status 1 if a rule would refuse a file. The diff leaves out deleted
-nodes, and files that are not world-readable. A dry run also prints the ID of its plan. With --plan ID, the command
-writes exactly that plan, or nothing.
+nodes, and files that are not world-readable here or by --host-mode. A dry run also prints the ID of its plan. With
+--plan ID, the command writes exactly that plan, or nothing.
 
 Nodes have no mode, and 'grove watch' writes files that every user may read unless it has --mode. So the command refuses
 private files, and warns of executable files, until --host-mode names their mode on the hosts. That flag changes no host.`
@@ -57,6 +57,7 @@ func importDir(cmd *cobra.Command, env *cli.Env, hosts *hostWait, dir string, ex
 	if im.Source, err = readSource(cmd.Context(), dir, exclude, im); err != nil {
 		return cli.Fail(fmt.Errorf("import: %w", err))
 	}
+	im.Source.DeclareModes(&onHosts)
 	warnings, private := im.Source.CheckModes(&onHosts)
 	for _, warning := range warnings {
 		env.Out.Notef("warning: %s", warning)
@@ -134,7 +135,8 @@ func readSource(ctx context.Context, dir string, exclude []string, im *dirimport
 	}
 	source, err := cli.UntilInterrupt(ctx, func() (*dirimport.Source, error) { return dirimport.Read(dir, exclude...) })
 	if err == nil && im.Delete && !source.HasFiles() {
-		err = fmt.Errorf("%s has no files to import, and --delete refuses an empty source; 'grove delete --recursive' deletes a subtree", dir)
+		err = fmt.Errorf("%s has no files to import, or only placeholders such as .gitkeep, and --delete refuses an empty source; "+
+			"'grove delete --recursive' deletes a subtree", dir)
 	}
 	return source, err
 }

@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -76,30 +77,64 @@ func TestImportDirAsksForTheModesOfPrivateFiles(t *testing.T) {
 	})
 }
 
+// Git checks out each file with the mode 0644, so in a pipeline only --host-mode says that a file is private.
 func TestDryRunPrintsNoPrivateContent(t *testing.T) {
+	dryRunWithPrivateFile(t, 0o600)
+	dryRunWithPrivateFile(t, 0o644)
+	withCheckout(t, func(c checkout) {
+		c.files("keys/db", "hunter", "link", "->keys/db", "open", "plain")
+		c.lacks(c.run("import DIR /c --dry-run --host-mode keys=0640", 0, "+plain"), "hunter")
+		c.lacks(c.run("import DIR /c --dry-run --host-mode 0600 --host-mode open=0644", 0, "+plain"), "hunter")
+		c.chmod(0o600, "keys/db")
+		c.lacks(c.run("import DIR /c --dry-run --host-mode 0644", 0, "+plain"), "hunter")
+	})
+}
+
+func dryRunWithPrivateFile(t *testing.T, mode os.FileMode) {
 	withCheckout(t, func(c checkout) {
 		c.files("env", `"old-hunter"`, "gone", `"gone-hunter"`, "flat", `"flat-hunter"`, "open", `"first"`)
 		c.run("import DIR /c", 0, "5 created")
 		c.files("env", `"new-hunter"`, "flat/f", `"x"`, "open", `"second"`)
-		c.chmod(0o600, "env")
+		c.chmod(mode, "env")
 		for _, flag := range []string{"", " --json"} {
-			c.lacks(c.run("import DIR /c --host-mode 0600 --delete --dry-run"+flag, 0, "second", "private file"), "hunter")
-			c.lacks(c.run("import DIR /c --host-mode 0600 --delete --names-only"+flag, 0, "/c/open"), "hunter", "first", "second")
+			c.lacks(c.run("import DIR /c --host-mode env=0600 --delete --dry-run"+flag, 0, "second", "private file"), "hunter")
+			c.lacks(c.run("import DIR /c --host-mode env=0600 --delete --names-only"+flag, 0, "/c/open"), "hunter", "first", "second")
 		}
 		c.nodes("/c/open", `"first"`)
 
 		const quoting = `"paths": ["/c/env", "/c/open"], "checks": [{"cel": "false", "message": "got {{new}}"`
 		c.rule("warns", quoting+`, "warn": true}]`)
-		c.lacks(c.run("import DIR /c --host-mode 0600 --dry-run", 0, "got second", "because the file is private"), "hunter")
+		c.lacks(c.run("import DIR /c --host-mode env=0600 --dry-run", 0, "got second", "because the file is private"), "hunter")
 		c.rule("refuses", quoting+`}]`)
 		c.rule("keeps", `"paths": ["/c/gone"], "kinds": ["delete"], "checks": [{"cel": "false", "message": "had {{old}}"}]`)
-		c.lacks(c.run("import DIR /c --host-mode 0600 --delete --dry-run", 1, "got second", "DIR/env: refused by refuses", "may quote deleted"), "hunter")
-		c.lacks(c.run("import DIR /c --host-mode 0600 --delete --dry-run --json", 1, `"refusedBy":"keeps"`), "hunter")
-		c.lacks(c.run("import DIR /c --host-mode 0600 --names-only", 1, "DIR/open: refused by refuses"), "hunter", "second")
+		c.lacks(c.run("import DIR /c --host-mode env=0600 --delete --dry-run", 1, "got second", "DIR/env: refused by refuses", "may quote deleted"), "hunter")
+		c.lacks(c.run("import DIR /c --host-mode env=0600 --delete --dry-run --json", 1, `"refusedBy":"keeps"`), "hunter")
+		c.lacks(c.run("import DIR /c --host-mode env=0600 --names-only", 1, "DIR/open: refused by refuses"), "hunter", "second")
 
 		c.run("create /r x world:anyone:r", 0, "/r") // the rules now run in the command
 		c.rule("local", `"paths": ["/r/env"], "checks": [{"cel": "false", "message": "got {{new}}", "warn": true}]`)
-		c.lacks(c.run("import DIR /r --host-mode 0600 --dry-run", 0, "DIR/env: warning of local"), "hunter")
+		c.lacks(c.run("import DIR /r --host-mode env=0600 --dry-run", 0, "DIR/env: warning of local"), "hunter")
+	})
+}
+
+func TestDeleteRefusesASourceOfPlaceholders(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.create("/c/app", "1", sdk.ModePersistent)
+		for i, files := range [][]string{
+			{".gitkeep", ""}, {".keep", "for Git"}, {"d/e/.gitkeep", "", "d/.empty", "\n"}, {".gitignore", "*"},
+			{".gitkeep", "", "README.md", "text"},
+		} {
+			c.files(files...)
+			c.run("import DIR /c --delete --exclude *.md", 1, "refuses an empty source")
+			c.run(fmt.Sprint("import DIR --exclude *.md /staging", i), 0, "created")
+			c.run(fmt.Sprintf("cp -r --delete /staging%d /c", i), 1, "refuses an empty source")
+		}
+		c.nodes("/c/app", "1")
+		for i, files := range [][]string{{".env", "a=1"}, {".gitkeep", "", "d/flag", ""}} {
+			c.files(files...)
+			c.run(fmt.Sprint("import DIR --delete /small", i), 0, "created")
+			c.run(fmt.Sprintf("cp -r --delete /small%d /c", i), 0, "1 deleted")
+		}
 	})
 }
 

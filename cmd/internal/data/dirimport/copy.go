@@ -116,7 +116,7 @@ func (im *Import) readOriginals(ctx context.Context) (err error) {
 		return subtree.ErrTooLarge
 	}
 	im.Source = &Source{top: entries[cp.From]}
-	if top := im.Source.top; im.Delete && len(top.children) == 0 && len(top.data) == 0 {
+	if im.Delete && im.Source.top.isHollow() {
 		return fmt.Errorf("%s is empty, and --delete refuses an empty source; 'grove delete --recursive' deletes a subtree", cp.From)
 	}
 	return nil

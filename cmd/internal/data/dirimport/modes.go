@@ -44,6 +44,18 @@ func (s *Source) reachable(dir string) (fs.FileMode, error) {
 	return mask, err
 }
 
+// DeclareModes notes the files that only some users of a host may read, and the links to them. A dry run hides their content.
+func (s *Source) DeclareModes(onHosts *filesync.Modes) {
+	isPrivate := func(relative string) bool {
+		mode := onHosts.Of(relative)
+		return mode != 0 && mode&0o004 == 0
+	}
+	for _, f := range s.files {
+		target, err := filepath.Rel(s.resolved, f.resolved)
+		f.secret = isPrivate(f.relative) || err == nil && isPrivate(filepath.ToSlash(target))
+	}
+}
+
 // CheckModes looks at the files whose mode on the hosts the user has not named, because a node has no mode. It returns an
 // error for private files, and warnings for executable files. If most files are executable, the cause is a file system,
 // and they share one warning.

@@ -147,7 +147,9 @@ func (c *Change) old() []byte {
 	return c.node.live.Data
 }
 
-func (c *Change) isPrivate() bool { return c.node.source != nil && c.node.source.isPrivate() }
+func (c *Change) isPrivate() bool {
+	return c.node.source != nil && (c.node.source.secret || c.node.source.isPrivate())
+}
 
 // losesFile reports whether the node's old data has no file any more, so that nothing tells whether the data is private.
 func (c *Change) losesFile() bool { return c.node.source == nil || c.node.source.isDir() }

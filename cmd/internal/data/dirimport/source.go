@@ -1,6 +1,7 @@
 package dirimport
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -43,6 +44,7 @@ type entry struct {
 	relative string            // its path below the source, with slashes
 	resolved string            // the absolute path of a file, without symbolic links
 	mode     fs.FileMode       // of a file, without the permissions that its directories deny
+	secret   bool              // the user has declared the file private on the hosts
 	data     []byte            // nil for a directory
 	children map[string]*entry // nil for a file
 	excluded []string          // names in the directory, sorted
@@ -107,8 +109,34 @@ func resolve(dir string) (string, error) {
 	return filepath.EvalSymlinks(dir)
 }
 
-// HasFiles reports whether the source contains more than directories.
-func (s *Source) HasFiles() bool { return len(s.files) > 0 }
+// HasFiles reports whether the source contains more than directories and placeholders.
+func (s *Source) HasFiles() bool {
+	return slices.ContainsFunc(s.files, func(f *entry) bool { return !isPlaceholder(path.Base(f.relative), f.data) })
+}
+
+// toolFiles are the files that stay in a directory after its content is gone, and that often contain text.
+var toolFiles = []string{".gitkeep", ".keep", ".placeholder", ".gitignore", ".gitattributes", ".DS_Store"}
+
+// isPlaceholder reports whether a file or a node only keeps its directory in existence, as a blank hidden file does.
+func isPlaceholder(name string, data []byte) bool {
+	return slices.Contains(toolFiles, name) || strings.HasPrefix(name, ".") && len(bytes.TrimSpace(data)) == 0
+}
+
+// isHollow reports whether the originals of a subtree are only placeholders and their parents, or a root without data.
+func (e *entry) isHollow() bool {
+	if len(e.children) == 0 {
+		return len(e.data) == 0
+	}
+	for name, child := range e.children {
+		if len(child.children) == 0 && !isPlaceholder(name, child.data) {
+			return false
+		}
+		if len(child.children) > 0 && (len(child.data) > 0 || !child.isHollow()) {
+			return false
+		}
+	}
+	return true
+}
 
 // readDir reads the directory at a resolved path. The parents are the resolved paths that have led to it.
 func (s *Source) readDir(file, relative, resolved string, parents []string) (*entry, error) {
