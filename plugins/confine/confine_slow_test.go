@@ -216,6 +216,13 @@ func TestARotatedFileStaysClosed(t *testing.T) {
 	}
 }
 
+func TestTheEarlierTargetOfALinkStaysClosed(t *testing.T) {
+	m := newMember(t)
+	m.shell("echo new >archive/key2; ln -sf ../archive/key2 n1/key; echo >archive/cert1; echo >n1/data2")
+	m.refuses("cat archive/key1", "cat archive/key2")
+	m.allows("cat archive/cert1 n1/data2")
+}
+
 func TestASandboxBecomesOutdated(t *testing.T) {
 	for change, want := range map[string]string{
 		"mv n1/own.conf n1/later":                             "n1/later now belongs to the member",

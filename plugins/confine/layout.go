@@ -75,11 +75,21 @@ func (l *layout) add(path string, own, above mark) {
 		return
 	}
 	dir, name := filepath.Split(resolved)
+	info, err := os.Lstat(resolved)
+	isLinkedFile := name != filepath.Base(path) && err == nil && info.Mode().IsRegular()
 	for _, other := range listNames(dir) {
-		if isCopy(other, name) {
+		if isCopy(other, name) || isLinkedFile && isOtherVersion(other, name) {
 			l.follow(dir+other, own, above)
 		}
 	}
+}
+
+var number = regexp.MustCompile(`\d+`)
+
+// isOtherVersion reports whether two names differ only in their numbers. Certbot, for example, keeps privkey1.pem when it
+// points the link privkey.pem to privkey2.pem.
+func isOtherVersion(name, target string) bool {
+	return number.ReplaceAllString(name, "0") == number.ReplaceAllString(target, "0")
 }
 
 // copySuffix matches what logrotate, editors and operators append to the name of a file that they replace.

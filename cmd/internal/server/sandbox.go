@@ -2,15 +2,12 @@ package server
 
 import (
 	"cmp"
-	"debug/elf"
-	"maps"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
@@ -50,6 +47,9 @@ func (s sandboxes) limits(f config.Frontend, cfg *config.Config) confine.Limits 
 		Private: slices.Concat([]string{s.opts.ConfigFile, s.opts.VotersFile}, s.unnamedSecrets()),
 		Ports:   slices.Concat(s.portsWithoutLogin(), s.portsOfOthers(f, cfg)),
 		Wanted:  wantedPaths(f),
+	}
+	if dir, err := os.UserCacheDir(); err == nil && exists(filepath.Join(dir, "grove")) { // the commands run its machine code
+		limits.ReadOnly = []string{filepath.Join(dir, "grove")}
 	}
 	if s.opts.ReloadSocket != "" {
 		limits.Private = append(limits.Private, s.opts.ReloadSocket, reloadsocket.TokenPath(s.opts.ReloadSocket))
@@ -141,74 +141,13 @@ func keyCommandFiles(cfg *config.Config) (secrets, programs []string) {
 		if !isRegular(path) {
 			continue
 		}
-		binary, err := elf.Open(path)
-		if err != nil {
+		if isBinary(path) {
+			programs = append(programs, path)
+		} else {
 			secrets = append(secrets, path)
-			continue
 		}
-		_ = binary.Close()
-		programs = append(programs, path)
 	}
 	return secrets, programs
-}
-
-// otherPrograms returns the programs of other frontends, whose grants f would get by changing them. It leaves out a confined
-// frontend's program in the directory of f's own program, where f must be able to create files.
-func otherPrograms(f config.Frontend, all []config.Frontend) (paths []string) {
-	var ownDirs []string
-	for _, path := range programFiles(f) {
-		ownDirs = append(ownDirs, filepath.Dir(path))
-	}
-	for _, other := range all {
-		for _, path := range programFiles(other) {
-			if other.Name != f.Name && (isTrusted(other) || !slices.Contains(ownDirs, filepath.Dir(path))) {
-				paths = append(paths, path)
-			}
-		}
-	}
-	return paths
-}
-
-// programFiles returns the executable of a frontend, and its script: the first argument that is no flag, if it is a file.
-func programFiles(f config.Frontend) (paths []string) {
-	if path, err := exec.LookPath(f.Command); err == nil {
-		paths = append(paths, path)
-	}
-	i := slices.IndexFunc(f.Args, func(arg string) bool { return !strings.HasPrefix(arg, "-") })
-	if i >= 0 && isRegular(f.Args[i]) {
-		paths = append(paths, f.Args[i])
-	}
-	return paths
-}
-
-// wantedPaths returns the texts in a frontend's entry that look like paths. The program is none of them, because an operator
-// who replaces it decides when it restarts.
-func wantedPaths(f config.Frontend) (paths []string) {
-	programs := programFiles(f)
-	for _, text := range slices.Concat(f.Args, f.Env, textsIn(f.Config)) {
-		if _, value, ok := strings.Cut(text, "="); ok && !filepath.IsAbs(text) {
-			text = value
-		}
-		if strings.Contains(text, "/") && !slices.Contains(programs, text) {
-			paths = append(paths, text)
-		}
-	}
-	return paths
-}
-
-// textsIn returns the texts in a decoded YAML value.
-func textsIn(value any) (texts []string) {
-	switch v := value.(type) {
-	case string:
-		return []string{v}
-	case map[string]any:
-		return textsIn(slices.Collect(maps.Values(v)))
-	case []any:
-		for _, item := range v {
-			texts = append(texts, textsIn(item)...)
-		}
-	}
-	return texts
 }
 
 // portsWithoutLogin returns the member's ports at which a frontend could do more than its grants allow.
