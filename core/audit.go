@@ -178,6 +178,7 @@ func ownACL(op *sdk.Op) {
 func withoutData(op *sdk.Op) sdk.Op {
 	copied := *op
 	copied.Data, copied.Members, copied.Keys = nil, nil, nil
+	copied.Note = op.Note.Clone()
 	copied.Ops = make([]sdk.Op, len(op.Ops))
 	for i := range op.Ops {
 		copied.Ops[i] = withoutData(&op.Ops[i])

@@ -174,6 +174,10 @@ func (c *Caller) send(ctx context.Context, cookie uint64, op *Op) error {
 	if op.Kind.Writes() && op.Kind != OpCloseSession && ctx.Err() != nil {
 		return ctx.Err()
 	}
+	if note := NoteFor(ctx, op); note != op.Note {
+		op = new(*op)
+		op.Note = note
+	}
 	return c.session.Submit(ctx, cookie, op)
 }
 

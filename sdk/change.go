@@ -66,4 +66,8 @@ type Transaction struct {
 	Session int64 // who wrote it, 0 for the server itself
 	Changes []Change
 	Writer  *Writer // nil if it is unknown; see Following.Details
+
+	// Note is what the writer has said about the transaction, or nil. It must not be modified. Show it only with a change whose
+	// data the reader may see.
+	Note *Note
 }

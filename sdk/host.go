@@ -255,6 +255,7 @@ func (e *CompactedError) Is(target error) bool { return target == ErrCompacted }
 type Operator struct {
 	Session    int64      // of the client that asks; 0 if it has none
 	Identities []Identity // what the client has proved to be, its address included
+	Message    string     // for the audit log; see [Note]
 }
 
 // ClientState is the client of a session.

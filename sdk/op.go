@@ -107,7 +107,13 @@ const AnyVersion int32 = -1
 //
 // Path, Data and everything else an Op refers to are only lent: see [Session.Submit].
 type Op struct {
-	Kind    OpKind
+	Kind OpKind
+
+	// The comments at OpFilteredList and the other operations of ClickHouse Keeper explain these fields, and Stat. Here they
+	// take no room.
+	Filter              ChildFilter // filteredList, listWithData
+	WithStats, WithData bool        // listWithData
+
 	Path    string     // every operation but those without: ping, multi, multiRead, auth, setWatches, whoAmI, closeSession
 	Data    []byte     // create, setData: nil and empty are different values; auth: the credential; sasl: the answer
 	ACL     []ACL      // create, setACL
@@ -121,6 +127,7 @@ type Op struct {
 	Watches *Watches   // setWatches, setWatches2
 	Ops     []Op       // multi, multiRead
 	Members *Reshape   // reconfig
+	Note    *Note      // any write, but no part of a multi; nil for none. [WithMessage] is the usual way to give one
 
 	// The comments at OpPut and the other operations of Grove explain these fields.
 	Sequence int64      // raiseSequence
@@ -132,11 +139,7 @@ type Op struct {
 
 	Revisions Revisions // checkRevision, setRevision
 	Keys      *KeyTxn   // keys
-
-	// The comments at OpFilteredList and the other operations of ClickHouse Keeper explain these fields.
-	Stat                *Stat       // checkStat
-	Filter              ChildFilter // filteredList, listWithData
-	WithStats, WithData bool        // listWithData
+	Stat      *Stat     // checkStat
 }
 
 // Reshape is a change of the cluster's members, in the words of ZooKeeper's reconfig: "server.ID=..." lines of those

@@ -32,9 +32,12 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 	if err := c.reserveParts(h.Kind, len(frame)); err != nil {
 		return hangUp, err
 	}
-	next, flags := c.admit(ctx, h, len(frame), body, op)
+	next, flags := c.admit(ctx, h, len(frame)-wire.NoteSize(h.Note), body, op)
 	if next == cutOff {
 		return hangUp, sdk.ErrTooManyLogins
+	}
+	if op.Kind.TakesNote() {
+		op.Note = h.Note
 	}
 	switch code := sdk.Code(op.Version); {
 	case op.Kind != sdk.OpError:

@@ -17,6 +17,7 @@ type gate interface {
 	MayOwn(who []sdk.Identity) bool
 	Welcome(given, who []sdk.Identity)
 	CheckStranger(op *sdk.Op) *sdk.Rejection
+	AdmitNote(op *sdk.Op) (*sdk.Op, *sdk.Rejection)
 	Delay(op *sdk.Op) time.Duration
 	HasRoom(op *sdk.Op, held, inLog int) bool
 	Waits() bool
@@ -62,6 +63,7 @@ func (openGate) LogIn(context.Context, *sdk.Op) ([]sdk.Identity, error)        {
 func (openGate) MayOwn([]sdk.Identity) bool                                    { return true }
 func (openGate) Welcome(_, _ []sdk.Identity)                                   {}
 func (openGate) CheckStranger(*sdk.Op) *sdk.Rejection                          { return nil }
+func (openGate) AdmitNote(op *sdk.Op) (*sdk.Op, *sdk.Rejection)                { return op, nil }
 func (openGate) Delay(*sdk.Op) time.Duration                                   { return 0 }
 func (openGate) HasRoom(*sdk.Op, int, int) bool                                { return true }
 func (openGate) TryTurn([]sdk.Identity, *sdk.Op) (func(bool), bool)            { return nil, false }

@@ -21,12 +21,17 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 	write := pending{cookie: cookie, kind: op.Kind, who: who, state: unjudged, number: s.lag.arrived, came: Elapsed()}
 	s.mu.Unlock()
 	var verdict Verdict
+	if op.Note != nil {
+		op, verdict.Refusal = s.gate.AdmitNote(op)
+	}
 	var held turn // until the write is proposed
 	defer held.end(false)
 	aside := behindUnjudged
 	switch {
 	case !txn.Carries(op): // it cannot have been read right
 		verdict.Refusal = &sdk.Rejection{Op: -1, Code: sdk.CodeMarshallingError}
+	case verdict.Refusal != nil:
+		s.gate.AuditRefusal(who, op, verdict.Refusal)
 	case s.asksLeader(op, sdk.OpRenewLease):
 		write.renews, verdict.Early = true, true
 	case s.core.JudgeLater(op):

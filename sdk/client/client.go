@@ -16,6 +16,7 @@ var ErrClosed = errors.New("client is closed")
 type Client struct {
 	dialer  *dialer
 	memory  *memory
+	notes   noteSupport
 	warn    func(sdk.Warning)  // may be nil
 	unknown func(sdk.Op)       // may be nil
 	stop    context.CancelFunc // ends run
@@ -42,6 +43,7 @@ func Dial(ctx context.Context, config Config) (*Client, error) {
 	}
 	c := &Client{
 		memory:  newMemory(),
+		notes:   noteSupport{turn: make(chan struct{}, 1)},
 		warn:    config.OnWarning,
 		unknown: config.OnUnknownOutcome,
 		done:    make(chan struct{}),
@@ -143,7 +145,7 @@ func (c *Client) do(ctx context.Context, op *sdk.Op, watch watcher) (sdk.Message
 		if ctx.Err() != nil {
 			return sdk.Message{}, failure(op, ctx.Err())
 		}
-		call, err := conn.send(ctx, op, watch)
+		call, err := c.send(ctx, conn, op, watch)
 		switch {
 		case errors.Is(err, errBroken): // nothing was sent
 			c.lost(ctx, conn)

@@ -34,6 +34,7 @@ type conn struct {
 
 	unexplained   atomic.Bool // the server has given no reason for a refused read
 	explainsReads atomic.Bool // the server says why it has refused a read
+	knowsNotes    atomic.Bool // the server accepts a request with an sdk.Note
 
 	mu     sync.Mutex // guards what follows
 	xid    int32
@@ -82,7 +83,7 @@ func (c *conn) send(ctx context.Context, op *sdk.Op, watch watcher) (*call, erro
 	if err != nil {
 		return nil, err
 	}
-	if size := len(out) - len(c.out); size > c.limit {
+	if size := len(out) - len(c.out) - wire.NoteSize(op.Note); size > c.limit {
 		return nil, fmt.Errorf("request of %d bytes, limit %d: %w", size, c.limit, sdk.CodeBadArguments)
 	}
 	call := &call{ctx: ctx, xid: xid, kind: op.Kind, path: op.Path, watch: watch, sent: time.Now(), done: make(chan struct{})}

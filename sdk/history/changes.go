@@ -35,6 +35,7 @@ type Change struct {
 	From    string   // the address of the writer, or "" if it is not known
 	Session int64    // of the writer, or 0 if it is not known
 	Data    []byte   // of a created or changed node; nil and empty are different values
+	Note    sdk.Note // what the writer has said about the transaction; empty if nothing
 
 	Attributes sdk.Attributes // of a deleted node, without Revision; zero if it was deleted below feature level 8
 }
@@ -101,6 +102,7 @@ type header struct {
 	Null    bool     `json:"null"` // the node had no data, which differs from empty data
 
 	sdk.Attributes
+	sdk.Note
 }
 
 // ParseChange decodes a change as the server stores it: one line of JSON, then the data of the node. It leaves Number 0,
@@ -115,6 +117,7 @@ func ParseChange(stored []byte) (Change, error) {
 		return Change{}, fmt.Errorf("history entry: %w", err)
 	}
 	change := Change{Zxid: h.Zxid, Time: h.Time, Version: h.Version, Who: h.Who, From: h.From, Session: h.Session, Attributes: h.Attributes}
+	change.Note = h.Note
 	for kind := sdk.Created; kind <= sdk.ACLChanged; kind++ {
 		if kind.String() == h.Kind {
 			change.Kind = kind

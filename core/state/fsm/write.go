@@ -97,6 +97,7 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 		}
 	}
 	by := tree.Actor{Session: t.Session, Identities: t.Identities, Absent: t.Op.Kind == sdk.OpKeys && !m.clients.Awaits(t)}
+	by.Note = t.Op.Note
 	effects := m.effects[:0]
 	if m.Accounts.Version() > 0 {
 		effects = m.createFolders(t.Identities, &t.Op, effects)

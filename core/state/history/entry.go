@@ -16,14 +16,19 @@ type Entry struct {
 	From    string   // the address of the writer; "" when the server itself wrote, or ended a session
 	Session int64    // of the writer; of an ephemeral that ended with its session: that one; else 0
 	Data    []byte   // of a created or changed node; nil and empty are different values
+	Note    sdk.Note // of the transaction; the log has none below feature level 9
 }
 
 // newEntry is what one effect of a transaction leaves.
 func newEntry(at tree.Stamp, by tree.Actor, c *sdk.Change) Entry {
 	w := Writer(by)
-	return Entry{
+	entry := Entry{
 		Zxid: at.Zxid, Time: at.Time, Kind: c.Kind, Version: c.Version, Who: w.Users, From: w.Address, Session: by.Session, Data: c.Data,
 	}
+	if by.Note != nil {
+		entry.Note = *by.Note
+	}
+	return entry
 }
 
 // Writer returns the users and the address by which an entry names a writer. The result may share memory with by.
@@ -81,8 +86,29 @@ func (e *Entry) append(dst []byte, more ...byte) []byte {
 	if e.Data == nil && e.HasData() {
 		dst = append(dst, `,"null":true`...)
 	}
-	dst = append(dst, more...)
+	dst = append(appendNote(dst, &e.Note), more...)
 	return append(append(dst, "}\n"...), e.Data...)
+}
+
+// appendNote appends the keys of a note, which may be nil, each after a comma. Every entry of a transaction repeats them, so
+// the message has only the escapes that JSON needs.
+func appendNote(dst []byte, note *sdk.Note) []byte {
+	if note == nil {
+		return dst
+	}
+	if note.Message != "" {
+		dst = appendEscaped(append(dst, `,"message":`...), note.Message, "")
+	}
+	if note.Marker != "" {
+		dst = appendText(append(dst, `,"marker":`...), string(note.Marker))
+	}
+	if note.Reverts != 0 {
+		dst = appendNumber(dst, `,"reverts":`, note.Reverts)
+	}
+	if note.BackTo != 0 {
+		dst = appendNumber(dst, `,"backTo":`, note.BackTo)
+	}
+	return dst
 }
 
 // ParseEntry reads the data of an entry's node. The Data of what it returns shares memory with it. Keys that it does not
@@ -91,5 +117,6 @@ func ParseEntry(data []byte) (Entry, error) {
 	c, err := history.ParseChange(data)
 	return Entry{
 		Zxid: c.Zxid, Time: c.Time, Kind: c.Kind, Version: c.Version, Who: c.Who, From: c.From, Session: c.Session, Data: c.Data,
+		Note: c.Note,
 	}, err
 }

@@ -21,7 +21,10 @@ func appendNumber(dst []byte, before string, n int64) []byte {
 
 // appendText appends a text as JSON has it. Bytes that are no UTF-8 are replaced, and what means something in HTML or
 // JavaScript is escaped as well.
-func appendText(dst []byte, text string) []byte {
+func appendText(dst []byte, text string) []byte { return appendEscaped(dst, text, "<>&\u2028\u2029") }
+
+// appendEscaped appends a text as JSON has it, and also escapes the characters in more.
+func appendEscaped(dst []byte, text, more string) []byte {
 	const short, letters, digits = "\"\\\b\f\n\r\t", `"\bfnrt`, "0123456789abcdef"
 	dst = append(dst, '"')
 	for text != "" {
@@ -29,7 +32,7 @@ func appendText(dst []byte, text string) []byte {
 		switch at := strings.IndexRune(short, r); {
 		case at >= 0:
 			dst = append(dst, '\\', letters[at])
-		case r == utf8.RuneError && size == 1, r < ' ', strings.ContainsRune("<>&\u2028\u2029", r):
+		case r == utf8.RuneError && size == 1, r < ' ', strings.ContainsRune(more, r):
 			dst = append(dst, '\\', 'u', digits[r>>12], digits[r>>8&15], digits[r>>4&15], digits[r&15])
 		default:
 			dst = append(dst, text[:size]...)

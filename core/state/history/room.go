@@ -25,6 +25,7 @@ func (r *recording) measureRoom() room {
 	for _, user := range Writer(r.writer()).Users {
 		measured.head += int64(len(user))
 	}
+	measured.head += int64(len(appendNote(nil, r.by.Note)))
 	t, ok := r.tree.(*tree.Tree)
 	if !ok || r.Ceiling <= 0 {
 		return measured

@@ -9,7 +9,8 @@ type Stamp struct{ Zxid, Time int64 }
 type Actor struct {
 	Session    int64
 	Identities []sdk.Identity
-	Absent     bool // another server replies to the session, so a transaction on keys needs no result
+	Absent     bool      // another server replies to the session, so a transaction on keys needs no result
+	Note       *sdk.Note // what the writer has said about the transaction, for the history and the feed; may be nil
 }
 
 // Effect is what a transaction did to one node, with the ACL of that node (its last one when it was deleted) and of its

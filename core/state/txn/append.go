@@ -91,7 +91,8 @@ func appendWrite(dst []byte, t *Txn) []byte {
 	}
 	dst = binary.AppendUvarint(dst, t.Seq)
 	dst = binary.AppendVarint(dst, t.Rules)
-	return appendOp(appendGuards(appendIdentities(dst, t.Identities), t.Guards), &t.Op)
+	dst = appendGuards(appendIdentities(dst, t.Identities), t.Guards)
+	return appendOp(appendNote(dst, t.Op.Note), &t.Op)
 }
 
 func appendIdentities(dst []byte, who []sdk.Identity) []byte {

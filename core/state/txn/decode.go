@@ -136,7 +136,9 @@ func (t *Txn) readWrite(r *reader) {
 	t.Rules = r.Varint()
 	t.Identities = r.identities.read(r, minIdentity, readIdentity)
 	t.Guards = readList(r, minGuard, readGuard)
+	note := readNote(r)
 	t.Op = readOp(r)
+	t.Op.Note = note
 	if r.Err() == nil && !Carries(&t.Op) {
 		r.Fail("an operation of kind %d has no record", t.Op.Kind)
 	}

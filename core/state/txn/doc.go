@@ -17,7 +17,7 @@
 //	origin    string
 //	Open      request, timeout, password
 //	Resume    request, session, timeout, password
-//	Write     session, epoch, seq, rules, identities, guards, op
+//	Write     session, epoch, seq, rules, identities, guards, note, op
 //	Expire    session, epoch
 //	Sweep     path, a string
 //	Announce  clients, a string
@@ -49,6 +49,7 @@
 //	session             8 bytes, big-endian, because its top byte is seldom zero
 //	identities          count, then scheme and id of each as strings
 //	guards              count, then of each: kind (1 byte), path, and for node, children, below and lease room a varint
+//	note                nothing, or from feature level 9 on a byte 0, message and marker as strings, reverts and backTo as varints
 //	op                  kind as varint, then the fields that this kind uses:
 //	  create, create2     path, data, acl, mode; createContainer too
 //	  createTTL           path, data, acl, mode, ttl

@@ -28,17 +28,26 @@ var ErrMalformed = errors.New("malformed record")
 type RequestHeader struct {
 	Xid  int32
 	Kind sdk.OpKind // whatever was sent: it may be one that nobody knows
+	Note *sdk.Note  // nil for none; it refers to the frame
 }
 
 // DecodeRequestHeader cuts a frame into header and request; the request refers to the frame.
 func DecodeRequestHeader(frame []byte) (h RequestHeader, request []byte, err error) {
 	d := decoder{rest: frame}
 	h = RequestHeader{Xid: d.int(), Kind: sdk.OpKind(d.int())}
+	if h.Kind == opNote {
+		h.Note = d.note()
+		h.Kind = sdk.OpKind(d.int())
+	}
 	return h, d.rest, d.err("request header")
 }
 
-func appendRequestHeader(dst []byte, xid int32, kind sdk.OpKind) []byte {
-	return appendInt(appendInt(dst, xid), int32(kind))
+func appendRequestHeader(dst []byte, h RequestHeader) []byte {
+	dst = appendInt(dst, h.Xid)
+	if h.Note != nil {
+		dst = appendNote(appendInt(dst, int32(opNote)), h.Note)
+	}
+	return appendInt(dst, int32(h.Kind))
 }
 
 // ReplyHeader stands in front of every reply and event. A body follows only with sdk.OK.

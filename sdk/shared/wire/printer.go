@@ -54,7 +54,7 @@ func (p *Printer) Client(frame []byte) Line {
 		err = DecodeRequest(h.Kind, body, &op)
 	}
 	p.keeper = p.keeper || AsksForKeeper(&op)
-	p.ask(RequestHeader{h.Xid, op.Kind})
+	p.ask(RequestHeader{Xid: h.Xid, Kind: op.Kind})
 	line := Line{Xid: h.Xid, Kind: h.Kind}
 	if err != nil {
 		line.Text = fmt.Sprintf("> xid=%d %s", h.Xid, unread(err, body, p.discreet && !secret(h.Kind)))
@@ -87,7 +87,7 @@ func (p *Printer) ClientPart(beginning []byte, length int) Line {
 		p.client = true
 		return Line{Text: fmt.Sprintf("> %d bytes, too many to look at", length)}
 	}
-	p.ask(h)
+	p.ask(RequestHeader{Xid: h.Xid, Kind: h.Kind})
 	return Line{Xid: h.Xid, Kind: h.Kind, Text: fmt.Sprintf("> %s xid=%d %d bytes, too many to look at", kindWord(h.Kind), h.Xid, length)}
 }
 

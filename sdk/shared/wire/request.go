@@ -20,7 +20,7 @@ func AppendRequest(dst []byte, xid int32, op *sdk.Op) ([]byte, error) {
 		return dst, fmt.Errorf("request of kind %d: %w", op.Kind, sdk.CodeUnimplemented)
 	}
 	frame, at := begin(dst)
-	frame = appendRequestHeader(frame, xid, opcode(op.Kind))
+	frame = appendRequestHeader(frame, RequestHeader{Xid: xid, Kind: opcode(op.Kind), Note: op.Note})
 	if !op.Kind.Info().Request.Ops {
 		return finish(appendFields(frame, op), at), nil
 	}

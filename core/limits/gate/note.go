@@ -1,0 +1,27 @@
+package gate
+
+import (
+	"github.com/grove-coordination/grove/core/state/feature"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// AdmitNote returns an operation that has a note as the log may have it, or else the refusal. Below feature level 9 it
+// refuses a message, and removes a note without a message.
+func (s *Session) AdmitNote(op *sdk.Op) (*sdk.Op, *sdk.Rejection) {
+	bare := *op
+	bare.Note = nil
+	if !op.Kind.TakesNote() {
+		return &bare, nil
+	}
+	if err := op.Note.Validate(); err != nil {
+		return &bare, &sdk.Rejection{Op: -1, Code: sdk.CodeBadArguments, Reason: err.Error()}
+	}
+	switch {
+	case s.cfg.Store.Level().Has(feature.Notes):
+		return op, nil
+	case op.Note.Message != "":
+		const reason = "a message needs feature level 9: run 'grove member upgrade', or leave the message out"
+		return &bare, &sdk.Rejection{Op: -1, Code: sdk.CodeBadArguments, Reason: reason}
+	}
+	return &bare, nil
+}
