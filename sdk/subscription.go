@@ -78,6 +78,7 @@ type Delivery struct {
 	At         Position
 	Time       int64 // of the transaction, in milliseconds since the Unix epoch
 	Deliveries int   // 1 when a process gets the change for the first time
+	Note       *Note // of the transaction, or nil; it is as private as the data
 }
 
 // SubscriptionAction says what a SubscriptionCommand does.

@@ -21,6 +21,7 @@ type chunk struct {
 	data    [chunkSize][]byte        // of the packed changes
 	heads   *[chunkSize]head         // an object without pointers, which the collector does not scan
 	details *[chunkSize]details      // nil while no transaction has any
+	notes   *[chunkSize]*sdk.Note    // likewise
 	shared  bool
 }
 
@@ -61,6 +62,12 @@ func (c *chunk) put(i int, t sdk.Transaction) {
 		}
 		c.details[i] = known
 	}
+	if t.Note != nil {
+		if c.notes == nil {
+			c.notes = new([chunkSize]*sdk.Note)
+		}
+		c.notes[i] = new(*t.Note)
+	}
 }
 
 // get returns a transaction. It unpacks a packed change into the first element of room.
@@ -70,8 +77,12 @@ func (c *chunk) get(i int, room []sdk.Change) sdk.Transaction {
 	if c.details != nil {
 		known = c.details[i]
 	}
+	var note *sdk.Note
+	if c.notes != nil {
+		note = c.notes[i]
+	}
 	if h.kind == 0 {
-		return sdk.Transaction{Zxid: h.zxid, Time: h.time, Session: h.session, Changes: c.lists[i], Writer: known.writer}
+		return sdk.Transaction{Zxid: h.zxid, Time: h.time, Session: h.session, Changes: c.lists[i], Writer: known.writer, Note: note}
 	}
 	path := c.paths[:h.pathEnd]
 	if i > 0 {
@@ -81,7 +92,7 @@ func (c *chunk) get(i int, room []sdk.Change) sdk.Transaction {
 	only.Path, only.Data = unsafe.String(unsafe.SliceData(path), len(path)), c.data[i]
 	only.Kind, only.Version, only.Owner, only.Private = h.kind, h.version, h.owner, h.private
 	only.Previous, only.Counted = known.previous, known.counted
-	return sdk.Transaction{Zxid: h.zxid, Time: h.time, Session: h.session, Changes: room[:1:1], Writer: known.writer}
+	return sdk.Transaction{Zxid: h.zxid, Time: h.time, Session: h.session, Changes: room[:1:1], Writer: known.writer, Note: note}
 }
 
 // forget releases the data of a transaction, unless a clone may read it.
@@ -95,6 +106,9 @@ func (c *chunk) forget(i int) {
 	if c.details != nil {
 		c.details[i] = details{}
 	}
+	if c.notes != nil {
+		c.notes[i] = nil
+	}
 }
 
 // copy returns a chunk with the same transactions. Both can be appended to.
@@ -106,6 +120,9 @@ func (c *chunk) copy() *chunk {
 	}
 	if c.details != nil {
 		own.details = new(*c.details)
+	}
+	if c.notes != nil {
+		own.notes = new(*c.notes)
 	}
 	return &own
 }

@@ -41,7 +41,11 @@
 //	 0   8  zxid, greater than the one before and the floor
 //	 8   8  time, milliseconds since the Unix epoch
 //	16   8  session, 0 for the server itself
-//	24   4  number of changes that follow
+//	24   4  number of changes that follow; plus 2^31 if a note comes before them
+//	note, from feature level 9 on
+//	 0  16  reverts and backTo
+//	16   4  length of the message and of the marker, 2 bytes each
+//	20      message and marker
 //	change
 //	 0   1  kind: 1 created, 2 changed, 3 deleted, 4 acl, 5 omitted; in version 2 plus 128 if the change is private
 //	 1   4  version

@@ -53,7 +53,7 @@ const (
 
 // cost is what a transaction adds to the bytes of a window.
 func cost(t sdk.Transaction) int64 {
-	n := transactionCost + writerCost(t.Writer)
+	n := transactionCost + writerCost(t.Writer) + NoteCost(t.Note)
 	for i := range t.Changes {
 		c := &t.Changes[i]
 		n += changeCost + int64(len(c.Path)) + int64(len(c.Data)) + previousCost(c.Previous)

@@ -112,6 +112,10 @@ func (d *decoder) transaction(w *Window) {
 	if d.err == nil && t.Zxid <= w.Last() {
 		d.corrupt("the next zxid is %#x", t.Zxid)
 	}
+	if changes&noted != 0 {
+		changes &^= noted
+		t.Note = d.note()
+	}
 	room := d.room
 	for i := uint32(0); i < changes && d.err == nil; i++ {
 		c := d.change()

@@ -95,7 +95,11 @@ func appendTransaction(dst []byte, t *sdk.Transaction, marks bool) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(t.Zxid))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(t.Time))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(t.Session))
-	dst = binary.BigEndian.AppendUint32(dst, uint32(len(t.Changes)))
+	if t.Note == nil {
+		dst = binary.BigEndian.AppendUint32(dst, uint32(len(t.Changes)))
+	} else {
+		dst = appendNote(binary.BigEndian.AppendUint32(dst, noted|uint32(len(t.Changes))), t.Note)
+	}
 	for i := range t.Changes {
 		dst = appendChange(dst, &t.Changes[i], marks)
 	}

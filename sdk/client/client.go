@@ -165,7 +165,7 @@ func (c *Client) do(ctx context.Context, op *sdk.Op, watch watcher) (sdk.Message
 		switch {
 		case op.Kind.Info().Reads && m.Code == sdk.CodeNoAuth:
 			m.Result.Refusal = conn.refusalOfRead(ctx, call)
-		case !repeatable(op.Kind) && op.Kind != sdk.OpReconfig && mayBeRefusal(&m):
+		case !repeatable(op.Kind) && (op.Kind != sdk.OpReconfig || sdk.NoteFor(ctx, op) != nil) && mayBeRefusal(&m):
 			m.Result.Refusal = conn.refusalOf(ctx, call)
 		}
 		if m.Result.Refusal != nil && err != nil {

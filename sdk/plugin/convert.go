@@ -95,7 +95,7 @@ func op(o *sdk.Op) *pluginpb.Op {
 		Ops:     each(o.Ops, func(sub sdk.Op) *pluginpb.Op { return op(&sub) }),
 
 		Sequence: o.Sequence, Zxid: o.Zxid, Lease: o.Lease, After: []byte(o.After), Limit: o.Limit, Parents: int32(o.Parents),
-		Revisions: revisions(o.Revisions), Keys: keyTxn(o.Keys),
+		Revisions: revisions(o.Revisions), Keys: keyTxn(o.Keys), Note: note(o.Note),
 	}
 }
 
@@ -125,6 +125,7 @@ func soleOp(o *pluginpb.Op) sdk.Op {
 
 		Sequence: o.GetSequence(), Zxid: o.GetZxid(), Lease: o.GetLease(), After: string(o.GetAfter()), Limit: o.GetLimit(),
 		Parents: sdk.CreateMode(o.GetParents()), Revisions: revisionsOf(o.GetRevisions()), Keys: keyTxnOf(o.GetKeys()),
+		Note: noteOf(o.GetNote()),
 	}
 }
 
@@ -327,14 +328,14 @@ func namesSize(names []string) int {
 
 func transaction(t *sdk.Transaction) *pluginpb.Transaction {
 	return &pluginpb.Transaction{
-		Zxid: t.Zxid, Time: t.Time, Session: t.Session, Changes: each(t.Changes, change), Writer: writer(t.Writer),
+		Zxid: t.Zxid, Time: t.Time, Session: t.Session, Changes: each(t.Changes, change), Writer: writer(t.Writer), Note: note(t.Note),
 	}
 }
 
 func transactionOf(t *pluginpb.Transaction) sdk.Transaction {
 	return sdk.Transaction{
 		Zxid: t.GetZxid(), Time: t.GetTime(), Session: t.GetSession(), Changes: each(t.GetChanges(), changeOf),
-		Writer: writerOf(t.GetWriter()),
+		Writer: writerOf(t.GetWriter()), Note: noteOf(t.GetNote()),
 	}
 }
 
@@ -350,6 +351,20 @@ func changeOf(c *pluginpb.Change) sdk.Change {
 		Kind: sdk.ChangeKind(c.GetKind()), Path: string(c.GetPath()), Data: c.GetData(), Version: c.GetVersion(), Owner: c.GetOwner(),
 		Private: c.GetPrivate(), Previous: previousOf(c.GetPrevious()), Counted: countedOf(c.GetCounted()), InSpace: c.GetInSpace(),
 	}
+}
+
+func note(n *sdk.Note) *pluginpb.Note {
+	if n == nil {
+		return nil
+	}
+	return &pluginpb.Note{Message: []byte(n.Message), Marker: []byte(n.Marker), Reverts: n.Reverts, BackTo: n.BackTo}
+}
+
+func noteOf(n *pluginpb.Note) *sdk.Note {
+	if n == nil {
+		return nil
+	}
+	return &sdk.Note{Message: string(n.GetMessage()), Marker: sdk.Marker(n.GetMarker()), Reverts: n.GetReverts(), BackTo: n.GetBackTo()}
 }
 
 func writer(w *sdk.Writer) *pluginpb.Writer {
@@ -415,6 +430,9 @@ func revisionsOf(r *pluginpb.Revisions) sdk.Revisions {
 // transactionSize is about what a transaction takes in a frame.
 func transactionSize(t *sdk.Transaction) int {
 	size := 32
+	if t.Note != nil {
+		size += 32 + len(t.Note.Message)
+	}
 	if t.Writer != nil {
 		size += len(t.Writer.Address)
 		for _, user := range t.Writer.Users {

@@ -254,7 +254,7 @@ func (r *fieldReader) statField(s *sdk.Stat) {
 	}
 }
 
-// Transactions are handled like operations. Frequent are those without details and revisions.
+// Transactions are handled like operations. Frequent are those without details, revisions and a note.
 
 // frequentChanges is the largest number of changes in a frequent transaction. A change takes far more memory than bytes.
 const frequentChanges = 64
@@ -263,7 +263,7 @@ const frequentChanges = 64
 func encodeFrequentTransactions(id uint64, list []sdk.Transaction) []byte {
 	size := 16
 	for i := range list {
-		if list[i].Writer != nil {
+		if list[i].Writer != nil || list[i].Note != nil {
 			return nil
 		}
 		for j := range list[i].Changes {

@@ -20,7 +20,9 @@ func (l *remoteLogins) NextChanges(ctx context.Context, by sdk.Subscriber, r sdk
 	page := answer.GetPage()
 	changes := each(page.GetChanges(), func(d *pluginpb.Delivery) sdk.Delivery {
 		at := sdk.Position{Zxid: d.GetZxid(), Index: int(d.GetIndex())}
-		return sdk.Delivery{Change: changeOf(d.GetChange()), At: at, Time: d.GetTime(), Deliveries: int(d.GetDeliveries())}
+		return sdk.Delivery{
+			Change: changeOf(d.GetChange()), At: at, Time: d.GetTime(), Deliveries: int(d.GetDeliveries()), Note: noteOf(d.GetNote()),
+		}
 	})
 	return sdk.SubscriptionPage{Ack: string(page.GetAck()), Gap: page.GetGap(), Changes: changes, Outdated: page.GetOutdated()}, err
 }
@@ -33,7 +35,10 @@ func answerNextChanges(ctx context.Context, host sdk.Host, request *pluginpb.Mai
 		Max: int(r.GetMax()), MaxBytes: int(r.GetMaxBytes()), Wait: time.Duration(r.GetWaitNanos()), Start: optionalPositionOf(r.GetStart()),
 	})
 	changes := each(page.Changes, func(d sdk.Delivery) *pluginpb.Delivery {
-		return &pluginpb.Delivery{Change: change(d.Change), Zxid: d.At.Zxid, Index: int64(d.At.Index), Time: d.Time, Deliveries: int64(d.Deliveries)}
+		return &pluginpb.Delivery{
+			Change: change(d.Change), Zxid: d.At.Zxid, Index: int64(d.At.Index), Time: d.Time, Deliveries: int64(d.Deliveries),
+			Note: note(d.Note),
+		}
 	})
 	return &pluginpb.SubscriptionPage{Ack: []byte(page.Ack), Gap: page.Gap, Changes: changes, Outdated: page.Outdated}, err
 }

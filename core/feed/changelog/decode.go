@@ -59,6 +59,9 @@ func decode(head *header, content []byte) (*Page, error) {
 		}
 		for j := range t.Changes {
 			flags := d.change(&t.Changes[j])
+			if flags&flagNote != 0 {
+				t.Note = &sdk.Note{Message: d.Text(), Marker: sdk.Marker(d.Text()), Reverts: d.Varint(), BackTo: d.Varint()}
+			}
 			if flags&flagACL != 0 {
 				page.acls = append(page.acls, aclChange{zxid, j, d.acl()})
 			} else if flags&flagEarlierACL != 0 {
@@ -83,7 +86,7 @@ type decoder struct {
 	byText map[string][]sdk.ACL
 }
 
-// change reads a change up to its ACL, and returns its flags.
+// change reads a change up to the note and its ACL, and returns its flags.
 func (d *decoder) change(c *sdk.Change) (flags byte) {
 	c.Kind, flags = sdk.ChangeKind(d.Byte()), d.Byte()
 	c.Version, c.Path, c.Data, c.Private = d.Int32(), d.Text(), d.Data(), flags&flagPrivate != 0

@@ -41,7 +41,8 @@
 //
 //	transaction  zxid, time and session, each as the difference to the transaction before; twice the number of changes, plus 1
 //	             with a writer; the writer's address, number of users and users; the changes
-//	change       kind; flags; version; path; data; then what the flags announce: owner, previous data, nine revisions, ACL
+//	change       kind; flags; version; path; data; then what the flags announce: owner, previous data, nine revisions, note, ACL
+//	note         of the transaction, in its first change, from feature level 9 on: message, marker, reverts and backTo
 //	ACL          number of entries, 0 if unknown; of each the permissions, scheme and id. It holds for the private changes
 //	             from this one on. For the change of an ACL it has the new entries, an empty one, and the former.
 //	             From release 0.10.0 on, another flag announces the number of an earlier ACL of the block instead, from 0.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core/base/bulk"
+	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/feed/blockfiles"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -18,6 +19,7 @@ const (
 	flagCounted
 	flagACL
 	flagEarlierACL
+	flagNote
 )
 
 // changeOverhead is counted for each change beside its path and data. The headers of a NATS message take more.
@@ -65,12 +67,17 @@ func (e *encoder) add(t *sdk.Transaction, acls [][]sdk.ACL) [][]sdk.ACL {
 	for i := range t.Changes {
 		c, flags := &t.Changes[i], len(b)+1
 		b = appendFields(b, c)
+		if i == 0 && t.Note != nil {
+			b[flags] |= flagNote
+			b = appendNote(b, t.Note)
+		}
 		if c.Private {
 			b, acls = e.appendACL(b, flags, acls[0]), acls[1:]
 		}
 		e.head.kinds |= 1 << c.Kind
 		e.head.size += int64(changeOverhead + len(c.Path) + len(c.Data))
 	}
+	e.head.size += feed.NoteCost(t.Note)
 	if e.head.transactions == 0 {
 		e.began = t.Time
 	}
@@ -80,7 +87,12 @@ func (e *encoder) add(t *sdk.Transaction, acls [][]sdk.ACL) [][]sdk.ACL {
 	return acls
 }
 
-// appendFields appends a change up to its ACL.
+func appendNote(b []byte, note *sdk.Note) []byte {
+	b = appendText(appendText(b, note.Message), string(note.Marker))
+	return binary.AppendVarint(binary.AppendVarint(b, note.Reverts), note.BackTo)
+}
+
+// appendFields appends a change up to the note and its ACL.
 func appendFields(b []byte, c *sdk.Change) []byte {
 	flags := len(b) + 1
 	b = binary.AppendVarint(append(b, byte(c.Kind), 0), int64(c.Version))

@@ -328,7 +328,7 @@ var varied = []sdk.Transaction{
 	}},
 	{Zxid: 1<<50 + 1, Time: 4, Session: math.MaxInt64, Writer: &sdk.Writer{}, Changes: []sdk.Change{
 		{Kind: sdk.Deleted, Path: "/a", Private: true, Previous: &sdk.Previous{Data: []byte{}}},
-	}},
+	}, Note: &sdk.Note{Message: "too slow", Marker: sdk.MarkRevert, Reverts: 9, BackTo: 7}},
 }
 
 func encodeVaried() (header, []byte) {
@@ -348,7 +348,7 @@ func TestBlockKeepsEveryField(t *testing.T) {
 	if acls := [][]sdk.ACL{page.ACL(1<<50, 0), page.ACL(1<<50, 2), page.ACL(1<<50+1, 0)}; !reflect.DeepEqual(acls, [][]sdk.ACL{sdk.OpenACL(), nil, sdk.OpenACL()}) {
 		t.Errorf("the ACLs are %v", acls)
 	}
-	if fields := reflect.TypeFor[sdk.Change]().NumField() + reflect.TypeFor[sdk.Transaction]().NumField(); fields != 14 {
+	if fields := reflect.TypeFor[sdk.Change]().NumField() + reflect.TypeFor[sdk.Transaction]().NumField(); fields != 15 {
 		t.Errorf("a change and a transaction have %d fields: store the new one", fields)
 	}
 }

@@ -170,7 +170,7 @@ func (c *call) pageOf(id int64, claim *subscriptions.Claim, entries []unread.Ent
 	for i := range entries {
 		e := &entries[i]
 		change := sdk.Change{Kind: e.Kind, Path: e.Path, Data: e.Data, Version: e.Version, Private: e.Private}
-		page.Changes[i] = sdk.Delivery{Change: change, At: e.At, Time: e.Time, Deliveries: claim.Others}
+		page.Changes[i] = sdk.Delivery{Change: change, At: e.At, Time: e.Time, Deliveries: claim.Others, Note: e.Note}
 	}
 	page.Changes[0].Deliveries = claim.Deliveries
 	return page

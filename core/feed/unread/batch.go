@@ -19,6 +19,7 @@ type Entry struct {
 	Version int32
 	Private bool
 	ACL     []sdk.ACL // what fsm.State.ACLOf has returned for a private change
+	Note    *sdk.Note // of the transaction
 
 	ShutsOut bool // it is the change of an ACL that keeps the reader out
 	Hidden   bool // the reader does not get it; it is there only because it shuts the reader out
@@ -26,7 +27,9 @@ type Entry struct {
 }
 
 // Size returns how much the entry counts against Config.Bytes.
-func (e *Entry) Size() int { return entryOverhead + len(e.Path) + len(e.Data) }
+func (e *Entry) Size() int {
+	return entryOverhead + len(e.Path) + len(e.Data) + int(feed.NoteCost(e.Note))
+}
 
 // end returns the position after the entry. An omitted transaction is one entry.
 func (e *Entry) end() sdk.Position {

@@ -113,6 +113,7 @@ func (c *collector) collect(s *fsm.State, transactions []sdk.Transaction, aclOf 
 				continue
 			}
 			e = Entry{At: e.At, Time: t.Time, Kind: change.Kind, Path: change.Path, Data: change.Data, Version: change.Version}
+			e.Note = t.Note
 			if change.Private {
 				e.Private = true
 				e.ACL = aclOf(t.Zxid, i)

@@ -26,7 +26,7 @@ func permissionsOf(s *fsm.State, selection *subscriptions.Selection) permissions
 
 // shows reports whether the reader gets an entry, and whether that is known. It marks the entry as private if a later ACL
 // has closed its node. The changes of ACLs in the state count from the zxid since on. shutOut says whether an earlier
-// change of an ACL, after the entry, has shut the reader out.
+// change of an ACL, after the entry, has shut the reader out. It removes the note unless the reader may read the node.
 func (p *permissions) shows(e *Entry, since int64, shutOut bool) (shown, known bool) {
 	s, zxid := p.state, e.At.Zxid
 	if p.table == nil {
@@ -41,9 +41,18 @@ func (p *permissions) shows(e *Entry, since int64, shutOut bool) (shown, known b
 	}
 	change := sdk.Change{Kind: e.Kind, Path: e.Path, Private: e.Private}
 	visibility := s.Visibility(p.table, p.who, &change, zxid, func() []sdk.ACL { return e.ACL }, since)
-	if visibility == fsm.Shown && shutOut && (e.Kind == sdk.Created || e.Kind == sdk.Changed) {
+	if visibility == fsm.Shown && shutOut {
 		_, regardless := p.table.Rights(p.who, e.Path)
-		return regardless&sdk.PermRead != 0, true
+		switch {
+		case regardless&sdk.PermRead != 0:
+		case e.Kind == sdk.Created || e.Kind == sdk.Changed:
+			visibility = fsm.HiddenLater
+		default:
+			visibility = fsm.ShownWithoutPrevious
+		}
+	}
+	if visibility != fsm.Shown {
+		e.Note = nil
 	}
 	return visibility == fsm.Shown || visibility == fsm.ShownWithoutPrevious, visibility != fsm.Unknown
 }

@@ -24,19 +24,20 @@ const (
 // only on the log, so all members that know them agree. The zero value leaves both unknown.
 type details struct {
 	writer *sdk.Writer
-	room   int // the bytes that are left for previous data
-	spent  int // the bytes of the previous values of counted subtrees, which the feed always keeps
+	note   *sdk.Note // the feed always keeps it
+	room   int       // the bytes that are left for previous data
+	spent  int       // the bytes of the previous values of counted subtrees, which the feed always keeps
 }
 
-// newDetails returns the details for a transaction, or the zero value if the feed keeps none.
+// newDetails returns the details for a transaction. They have only the note if the feed keeps no others.
 func (m *Machine) newDetails(by tree.Actor) details {
 	if !m.feedLimits.Details {
-		return details{}
+		return details{note: by.Note.Clone()}
 	}
 	by.Identities = public.Identities(by.Identities)
 	writer := history.Writer(by)
 	writer.Address = strings.Clone(writer.Address) // the feed must not keep the log entry alive
-	return details{writer: new(writer), room: maxPrevious}
+	return details{writer: new(writer), note: by.Note.Clone(), room: maxPrevious}
 }
 
 // previous returns the data that an effect has replaced or deleted. It returns nil for other effects, or without room.

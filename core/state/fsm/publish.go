@@ -129,7 +129,7 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 		_ = m.server.Notify(Notice{Kind: ValuesChanged, Effects: effects}) // it cannot fail
 	}
 	if len(changes) > 0 {
-		t := sdk.Transaction{Zxid: m.Zxid, Time: time, Session: session, Changes: changes, Writer: known.writer}
+		t := sdk.Transaction{Zxid: m.Zxid, Time: time, Session: session, Changes: changes, Writer: known.writer, Note: known.note}
 		feed.AppendWith(m.Feed, t, held+tree.TakeDroppedACLBytes(m.Tree)) // the earlier changes still have those ACLs
 	}
 	m.trimReaders()

@@ -106,6 +106,7 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, whole strin
 		return true
 	}
 	var kept []sdk.Change
+	var note *sdk.Note // only for a reader who may read a change in full
 	for i, c := range t.Changes {
 		if len(kept) == manyKept {
 			kept = slices.Grow(kept, len(t.Changes)-i)
@@ -123,8 +124,10 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, whole strin
 			kept = append(kept, c)
 		case Shown:
 			kept = append(kept, c)
+			note = t.Note
 		}
 	}
+	t.Note = note
 	if t.Changes = kept; len(kept) == 0 {
 		*t = sdk.Transaction{Zxid: t.Zxid} // a progress mark says nothing of the writer
 	}

@@ -2485,6 +2485,7 @@ type Delivery struct {
 	Index         int64                  `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
 	Time          int64                  `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
 	Deliveries    int64                  `protobuf:"varint,5,opt,name=deliveries,proto3" json:"deliveries,omitempty"`
+	Note          *Note                  `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"` // of the transaction; as private as the data
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2552,6 +2553,13 @@ func (x *Delivery) GetDeliveries() int64 {
 		return x.Deliveries
 	}
 	return 0
+}
+
+func (x *Delivery) GetNote() *Note {
+	if x != nil {
+		return x.Note
+	}
+	return nil
 }
 
 // SubscriptionCommand has the fields of sdk.SubscriptionCommand.
@@ -6078,6 +6086,7 @@ type Op struct {
 	Parents       int32                  `protobuf:"varint,20,opt,name=parents,proto3" json:"parents,omitempty"`    // put: the mode of new parents
 	Revisions     *Revisions             `protobuf:"bytes,21,opt,name=revisions,proto3" json:"revisions,omitempty"` // checkRevision, setRevision
 	Keys          *KeyTxn                `protobuf:"bytes,22,opt,name=keys,proto3" json:"keys,omitempty"`
+	Note          *Note                  `protobuf:"bytes,23,opt,name=note,proto3" json:"note,omitempty"` // of a write, but not of a part of a multi. Send a message only from Status.feature_level 9 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6266,6 +6275,82 @@ func (x *Op) GetKeys() *KeyTxn {
 	return nil
 }
 
+func (x *Op) GetNote() *Note {
+	if x != nil {
+		return x.Note
+	}
+	return nil
+}
+
+// Note is what a writer says about its transaction.
+type Note struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Message       []byte                 `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`              // one line of UTF-8, at most 512 bytes
+	Marker        []byte                 `protobuf:"bytes,2,opt,name=marker,proto3" json:"marker,omitempty"`                // empty, "import", "copy" or "revert"
+	Reverts       int64                  `protobuf:"varint,3,opt,name=reverts,proto3" json:"reverts,omitempty"`             // with "revert": the zxid of the transaction that is undone
+	BackTo        int64                  `protobuf:"varint,4,opt,name=back_to,json=backTo,proto3" json:"back_to,omitempty"` // if not 0: all transactions after this zxid are undone, up to reverts
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Note) Reset() {
+	*x = Note{}
+	mi := &file_frontend_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Note) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Note) ProtoMessage() {}
+
+func (x *Note) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Note.ProtoReflect.Descriptor instead.
+func (*Note) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *Note) GetMessage() []byte {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
+func (x *Note) GetMarker() []byte {
+	if x != nil {
+		return x.Marker
+	}
+	return nil
+}
+
+func (x *Note) GetReverts() int64 {
+	if x != nil {
+		return x.Reverts
+	}
+	return 0
+}
+
+func (x *Note) GetBackTo() int64 {
+	if x != nil {
+		return x.BackTo
+	}
+	return 0
+}
+
 // When a value of a counted subtree was written. All zero: there is no value.
 type Revisions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6278,7 +6363,7 @@ type Revisions struct {
 
 func (x *Revisions) Reset() {
 	*x = Revisions{}
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6290,7 +6375,7 @@ func (x *Revisions) String() string {
 func (*Revisions) ProtoMessage() {}
 
 func (x *Revisions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6303,7 +6388,7 @@ func (x *Revisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revisions.ProtoReflect.Descriptor instead.
 func (*Revisions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{69}
+	return file_frontend_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Revisions) GetCreated() int64 {
@@ -6339,7 +6424,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6351,7 +6436,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6364,7 +6449,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{70}
+	return file_frontend_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -6409,7 +6494,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6421,7 +6506,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6434,7 +6519,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{71}
+	return file_frontend_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -6499,7 +6584,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6511,7 +6596,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6524,7 +6609,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{72}
+	return file_frontend_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Result) GetPath() []byte {
@@ -6623,7 +6708,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_frontend_proto_msgTypes[73]
+	mi := &file_frontend_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6635,7 +6720,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[73]
+	mi := &file_frontend_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6648,7 +6733,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{73}
+	return file_frontend_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Warning) GetValidator() []byte {
@@ -6692,7 +6777,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[74]
+	mi := &file_frontend_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6704,7 +6789,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[74]
+	mi := &file_frontend_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6717,7 +6802,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{74}
+	return file_frontend_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -6769,7 +6854,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[75]
+	mi := &file_frontend_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6781,7 +6866,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[75]
+	mi := &file_frontend_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6794,7 +6879,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{75}
+	return file_frontend_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -6853,7 +6938,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[76]
+	mi := &file_frontend_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6865,7 +6950,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[76]
+	mi := &file_frontend_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6878,7 +6963,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{76}
+	return file_frontend_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -6934,7 +7019,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[77]
+	mi := &file_frontend_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6946,7 +7031,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[77]
+	mi := &file_frontend_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6959,7 +7044,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{77}
+	return file_frontend_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Event) GetKind() int32 {
@@ -7002,7 +7087,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[78]
+	mi := &file_frontend_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7014,7 +7099,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[78]
+	mi := &file_frontend_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7027,7 +7112,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{78}
+	return file_frontend_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -7114,13 +7199,14 @@ type Transaction struct {
 	Session       int64                  `protobuf:"varint,3,opt,name=session,proto3" json:"session,omitempty"`
 	Changes       []*Change              `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
 	Writer        *Writer                `protobuf:"bytes,5,opt,name=writer,proto3" json:"writer,omitempty"` // absent: unknown, or not asked for
+	Note          *Note                  `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`     // absent: none. Show it only with a change whose data the reader may see
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[79]
+	mi := &file_frontend_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7132,7 +7218,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[79]
+	mi := &file_frontend_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7145,7 +7231,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{79}
+	return file_frontend_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -7183,6 +7269,13 @@ func (x *Transaction) GetWriter() *Writer {
 	return nil
 }
 
+func (x *Transaction) GetNote() *Note {
+	if x != nil {
+		return x.Note
+	}
+	return nil
+}
+
 // Writer is empty if the server itself wrote, or if a session has ended.
 type Writer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7194,7 +7287,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[80]
+	mi := &file_frontend_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7206,7 +7299,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[80]
+	mi := &file_frontend_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7219,7 +7312,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{80}
+	return file_frontend_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -7253,7 +7346,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[81]
+	mi := &file_frontend_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7265,7 +7358,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[81]
+	mi := &file_frontend_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7278,7 +7371,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{81}
+	return file_frontend_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Change) GetKind() int32 {
@@ -7357,7 +7450,7 @@ type Counted struct {
 
 func (x *Counted) Reset() {
 	*x = Counted{}
-	mi := &file_frontend_proto_msgTypes[82]
+	mi := &file_frontend_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7369,7 +7462,7 @@ func (x *Counted) String() string {
 func (*Counted) ProtoMessage() {}
 
 func (x *Counted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[82]
+	mi := &file_frontend_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7382,7 +7475,7 @@ func (x *Counted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counted.ProtoReflect.Descriptor instead.
 func (*Counted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{82}
+	return file_frontend_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Counted) GetRevision() int64 {
@@ -7429,7 +7522,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[83]
+	mi := &file_frontend_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7441,7 +7534,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[83]
+	mi := &file_frontend_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7454,7 +7547,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{83}
+	return file_frontend_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Previous) GetData() []byte {
@@ -7500,7 +7593,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[84]
+	mi := &file_frontend_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7512,7 +7605,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[84]
+	mi := &file_frontend_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7525,7 +7618,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{84}
+	return file_frontend_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Status) GetNodeId() string {
@@ -7722,7 +7815,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[85]
+	mi := &file_frontend_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7734,7 +7827,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[85]
+	mi := &file_frontend_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7747,7 +7840,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{85}
+	return file_frontend_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Member) GetId() string {
@@ -7910,7 +8003,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x03ack\x18\x01 \x01(\fR\x03ack\x12\x10\n" +
 	"\x03gap\x18\x02 \x01(\bR\x03gap\x125\n" +
 	"\achanges\x18\x03 \x03(\v2\x1b.grove.frontend.v1.DeliveryR\achanges\x12\x1a\n" +
-	"\boutdated\x18\x04 \x01(\bR\boutdated\"\x9b\x01\n" +
+	"\boutdated\x18\x04 \x01(\bR\boutdated\"\xc8\x01\n" +
 	"\bDelivery\x121\n" +
 	"\x06change\x18\x01 \x01(\v2\x19.grove.frontend.v1.ChangeR\x06change\x12\x12\n" +
 	"\x04zxid\x18\x02 \x01(\x03R\x04zxid\x12\x14\n" +
@@ -7918,7 +8011,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\x04time\x18\x04 \x01(\x03R\x04time\x12\x1e\n" +
 	"\n" +
 	"deliveries\x18\x05 \x01(\x03R\n" +
-	"deliveries\"\x83\x01\n" +
+	"deliveries\x12+\n" +
+	"\x04note\x18\x06 \x01(\v2\x17.grove.frontend.v1.NoteR\x04note\"\x83\x01\n" +
 	"\x13SubscriptionCommand\x12\x0e\n" +
 	"\x02do\x18\x01 \x01(\fR\x02do\x12\x10\n" +
 	"\x03all\x18\x02 \x01(\bR\x03all\x12\x12\n" +
@@ -8250,7 +8344,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"persistent\x18\x05 \x03(\fR\n" +
 	"persistent\x12\x1c\n" +
-	"\trecursive\x18\x06 \x03(\fR\trecursive\"\xb5\x05\n" +
+	"\trecursive\x18\x06 \x03(\fR\trecursive\"\xe2\x05\n" +
 	"\x02Op\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x11R\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12\x17\n" +
@@ -8274,8 +8368,14 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05limit\x18\x13 \x01(\x05R\x05limit\x12\x18\n" +
 	"\aparents\x18\x14 \x01(\x05R\aparents\x12:\n" +
 	"\trevisions\x18\x15 \x01(\v2\x1c.grove.frontend.v1.RevisionsR\trevisions\x12-\n" +
-	"\x04keys\x18\x16 \x01(\v2\x19.grove.frontend.v1.KeyTxnR\x04keysB\a\n" +
-	"\x05_data\"Y\n" +
+	"\x04keys\x18\x16 \x01(\v2\x19.grove.frontend.v1.KeyTxnR\x04keys\x12+\n" +
+	"\x04note\x18\x17 \x01(\v2\x17.grove.frontend.v1.NoteR\x04noteB\a\n" +
+	"\x05_data\"k\n" +
+	"\x04Note\x12\x18\n" +
+	"\amessage\x18\x01 \x01(\fR\amessage\x12\x16\n" +
+	"\x06marker\x18\x02 \x01(\fR\x06marker\x12\x18\n" +
+	"\areverts\x18\x03 \x01(\x03R\areverts\x12\x17\n" +
+	"\aback_to\x18\x04 \x01(\x03R\x06backTo\"Y\n" +
 	"\tRevisions\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x03R\acreated\x12\x1a\n" +
 	"\bmodified\x18\x02 \x01(\x12R\bmodified\x12\x16\n" +
@@ -8353,13 +8453,14 @@ const file_frontend_proto_rawDesc = "" +
 	"dataLength\x12!\n" +
 	"\fnum_children\x18\n" +
 	" \x01(\x05R\vnumChildren\x12\x14\n" +
-	"\x05pzxid\x18\v \x01(\x03R\x05pzxid\"\xb7\x01\n" +
+	"\x05pzxid\x18\v \x01(\x03R\x05pzxid\"\xe4\x01\n" +
 	"\vTransaction\x12\x12\n" +
 	"\x04zxid\x18\x01 \x01(\x03R\x04zxid\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x18\n" +
 	"\asession\x18\x03 \x01(\x03R\asession\x123\n" +
 	"\achanges\x18\x04 \x03(\v2\x19.grove.frontend.v1.ChangeR\achanges\x121\n" +
-	"\x06writer\x18\x05 \x01(\v2\x19.grove.frontend.v1.WriterR\x06writer\"8\n" +
+	"\x06writer\x18\x05 \x01(\v2\x19.grove.frontend.v1.WriterR\x06writer\x12+\n" +
+	"\x04note\x18\x06 \x01(\v2\x17.grove.frontend.v1.NoteR\x04note\"8\n" +
 	"\x06Writer\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\fR\x05users\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\fR\aaddress\"\xa6\x02\n" +
@@ -8575,7 +8676,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 89)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),                 // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),             // 1: grove.frontend.v1.CreateMode
@@ -8658,29 +8759,30 @@ var file_frontend_proto_goTypes = []any{
 	(*ACL)(nil),                 // 78: grove.frontend.v1.ACL
 	(*Watches)(nil),             // 79: grove.frontend.v1.Watches
 	(*Op)(nil),                  // 80: grove.frontend.v1.Op
-	(*Revisions)(nil),           // 81: grove.frontend.v1.Revisions
-	(*Reshape)(nil),             // 82: grove.frontend.v1.Reshape
-	(*Message)(nil),             // 83: grove.frontend.v1.Message
-	(*Result)(nil),              // 84: grove.frontend.v1.Result
-	(*Warning)(nil),             // 85: grove.frontend.v1.Warning
-	(*Attributes)(nil),          // 86: grove.frontend.v1.Attributes
-	(*Refusal)(nil),             // 87: grove.frontend.v1.Refusal
-	(*OpResult)(nil),            // 88: grove.frontend.v1.OpResult
-	(*Event)(nil),               // 89: grove.frontend.v1.Event
-	(*Stat)(nil),                // 90: grove.frontend.v1.Stat
-	(*Transaction)(nil),         // 91: grove.frontend.v1.Transaction
-	(*Writer)(nil),              // 92: grove.frontend.v1.Writer
-	(*Change)(nil),              // 93: grove.frontend.v1.Change
-	(*Counted)(nil),             // 94: grove.frontend.v1.Counted
-	(*Previous)(nil),            // 95: grove.frontend.v1.Previous
-	(*Status)(nil),              // 96: grove.frontend.v1.Status
-	(*Member)(nil),              // 97: grove.frontend.v1.Member
-	nil,                         // 98: grove.frontend.v1.Metric.LabelsEntry
-	nil,                         // 99: grove.frontend.v1.Maintained.LeaseTtlsEntry
+	(*Note)(nil),                // 81: grove.frontend.v1.Note
+	(*Revisions)(nil),           // 82: grove.frontend.v1.Revisions
+	(*Reshape)(nil),             // 83: grove.frontend.v1.Reshape
+	(*Message)(nil),             // 84: grove.frontend.v1.Message
+	(*Result)(nil),              // 85: grove.frontend.v1.Result
+	(*Warning)(nil),             // 86: grove.frontend.v1.Warning
+	(*Attributes)(nil),          // 87: grove.frontend.v1.Attributes
+	(*Refusal)(nil),             // 88: grove.frontend.v1.Refusal
+	(*OpResult)(nil),            // 89: grove.frontend.v1.OpResult
+	(*Event)(nil),               // 90: grove.frontend.v1.Event
+	(*Stat)(nil),                // 91: grove.frontend.v1.Stat
+	(*Transaction)(nil),         // 92: grove.frontend.v1.Transaction
+	(*Writer)(nil),              // 93: grove.frontend.v1.Writer
+	(*Change)(nil),              // 94: grove.frontend.v1.Change
+	(*Counted)(nil),             // 95: grove.frontend.v1.Counted
+	(*Previous)(nil),            // 96: grove.frontend.v1.Previous
+	(*Status)(nil),              // 97: grove.frontend.v1.Status
+	(*Member)(nil),              // 98: grove.frontend.v1.Member
+	nil,                         // 99: grove.frontend.v1.Metric.LabelsEntry
+	nil,                         // 100: grove.frontend.v1.Maintained.LeaseTtlsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	20,  // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	98,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	99,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
 	39,  // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
 	41,  // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
 	43,  // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
@@ -8692,7 +8794,7 @@ var file_frontend_proto_depIdxs = []int32{
 	42,  // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
 	45,  // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
 	46,  // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	96,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	97,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
 	75,  // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
 	47,  // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
 	48,  // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
@@ -8719,7 +8821,7 @@ var file_frontend_proto_depIdxs = []int32{
 	30,  // 37: grove.frontend.v1.Maintain.command:type_name -> grove.frontend.v1.SubscriptionCommand
 	65,  // 38: grove.frontend.v1.KeyRead.span:type_name -> grove.frontend.v1.KeySpan
 	36,  // 39: grove.frontend.v1.Maintained.measures:type_name -> grove.frontend.v1.Measures
-	99,  // 40: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
+	100, // 40: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
 	32,  // 41: grove.frontend.v1.Maintained.streams:type_name -> grove.frontend.v1.AccountStreams
 	35,  // 42: grove.frontend.v1.Maintained.login_stream:type_name -> grove.frontend.v1.LoginStream
 	28,  // 43: grove.frontend.v1.Maintained.page:type_name -> grove.frontend.v1.SubscriptionPage
@@ -8727,94 +8829,97 @@ var file_frontend_proto_depIdxs = []int32{
 	26,  // 45: grove.frontend.v1.SubscriptionRequest.unfinished:type_name -> grove.frontend.v1.Position
 	26,  // 46: grove.frontend.v1.SubscriptionRequest.start:type_name -> grove.frontend.v1.Position
 	29,  // 47: grove.frontend.v1.SubscriptionPage.changes:type_name -> grove.frontend.v1.Delivery
-	93,  // 48: grove.frontend.v1.Delivery.change:type_name -> grove.frontend.v1.Change
-	26,  // 49: grove.frontend.v1.Subscription.offset:type_name -> grove.frontend.v1.Position
-	33,  // 50: grove.frontend.v1.AccountStreams.list:type_name -> grove.frontend.v1.AccountStream
-	34,  // 51: grove.frontend.v1.AccountStreams.former:type_name -> grove.frontend.v1.FormerSpace
-	77,  // 52: grove.frontend.v1.AccountStream.reader:type_name -> grove.frontend.v1.Identity
-	38,  // 53: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
-	38,  // 54: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
-	37,  // 55: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
-	38,  // 56: grove.frontend.v1.PeerMeasures.round_trips:type_name -> grove.frontend.v1.Histogram
-	77,  // 57: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	80,  // 58: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	83,  // 59: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	44,  // 60: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
-	77,  // 61: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	91,  // 62: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	44,  // 63: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	93,  // 64: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	77,  // 65: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
-	77,  // 66: grove.frontend.v1.LogIn.link:type_name -> grove.frontend.v1.Identity
-	77,  // 67: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
-	77,  // 68: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
-	60,  // 69: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
-	59,  // 70: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
-	66,  // 71: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
-	77,  // 72: grove.frontend.v1.KeyRequest.identities:type_name -> grove.frontend.v1.Identity
-	68,  // 73: grove.frontend.v1.KeyRequest.get:type_name -> grove.frontend.v1.KeyStep
-	65,  // 74: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
-	67,  // 75: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
-	68,  // 76: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
-	68,  // 77: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
-	65,  // 78: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
-	7,   // 79: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
-	9,   // 80: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
-	10,  // 81: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
-	65,  // 82: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
-	66,  // 83: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
-	7,   // 84: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
-	81,  // 85: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
-	69,  // 86: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
-	69,  // 87: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
-	72,  // 88: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
-	69,  // 89: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
-	71,  // 90: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
-	90,  // 91: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
-	78,  // 92: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
-	76,  // 93: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	11,  // 94: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	77,  // 95: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	78,  // 96: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	79,  // 97: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	80,  // 98: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	77,  // 99: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	82,  // 100: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	81,  // 101: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
-	66,  // 102: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
-	84,  // 103: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	89,  // 104: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	90,  // 105: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	78,  // 106: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	88,  // 107: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	77,  // 108: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	87,  // 109: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	86,  // 110: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	71,  // 111: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
-	85,  // 112: grove.frontend.v1.Result.warnings:type_name -> grove.frontend.v1.Warning
-	90,  // 113: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	93,  // 114: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	92,  // 115: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	95,  // 116: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	94,  // 117: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
-	81,  // 118: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
-	81,  // 119: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
-	97,  // 120: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	12,  // 121: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	14,  // 122: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	21,  // 123: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	16,  // 124: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	18,  // 125: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	13,  // 126: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	15,  // 127: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	21,  // 128: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	17,  // 129: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	19,  // 130: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	126, // [126:131] is the sub-list for method output_type
-	121, // [121:126] is the sub-list for method input_type
-	121, // [121:121] is the sub-list for extension type_name
-	121, // [121:121] is the sub-list for extension extendee
-	0,   // [0:121] is the sub-list for field type_name
+	94,  // 48: grove.frontend.v1.Delivery.change:type_name -> grove.frontend.v1.Change
+	81,  // 49: grove.frontend.v1.Delivery.note:type_name -> grove.frontend.v1.Note
+	26,  // 50: grove.frontend.v1.Subscription.offset:type_name -> grove.frontend.v1.Position
+	33,  // 51: grove.frontend.v1.AccountStreams.list:type_name -> grove.frontend.v1.AccountStream
+	34,  // 52: grove.frontend.v1.AccountStreams.former:type_name -> grove.frontend.v1.FormerSpace
+	77,  // 53: grove.frontend.v1.AccountStream.reader:type_name -> grove.frontend.v1.Identity
+	38,  // 54: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
+	38,  // 55: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
+	37,  // 56: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
+	38,  // 57: grove.frontend.v1.PeerMeasures.round_trips:type_name -> grove.frontend.v1.Histogram
+	77,  // 58: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	80,  // 59: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	84,  // 60: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	44,  // 61: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
+	77,  // 62: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	92,  // 63: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	44,  // 64: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
+	94,  // 65: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	77,  // 66: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
+	77,  // 67: grove.frontend.v1.LogIn.link:type_name -> grove.frontend.v1.Identity
+	77,  // 68: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
+	77,  // 69: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
+	60,  // 70: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
+	59,  // 71: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
+	66,  // 72: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
+	77,  // 73: grove.frontend.v1.KeyRequest.identities:type_name -> grove.frontend.v1.Identity
+	68,  // 74: grove.frontend.v1.KeyRequest.get:type_name -> grove.frontend.v1.KeyStep
+	65,  // 75: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
+	67,  // 76: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
+	68,  // 77: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
+	68,  // 78: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
+	65,  // 79: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
+	7,   // 80: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
+	9,   // 81: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
+	10,  // 82: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
+	65,  // 83: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
+	66,  // 84: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
+	7,   // 85: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
+	82,  // 86: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
+	69,  // 87: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
+	69,  // 88: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
+	72,  // 89: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
+	69,  // 90: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
+	71,  // 91: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
+	91,  // 92: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
+	78,  // 93: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
+	76,  // 94: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	11,  // 95: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	77,  // 96: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	78,  // 97: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	79,  // 98: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	80,  // 99: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	77,  // 100: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	83,  // 101: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	82,  // 102: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
+	66,  // 103: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
+	81,  // 104: grove.frontend.v1.Op.note:type_name -> grove.frontend.v1.Note
+	85,  // 105: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	90,  // 106: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	91,  // 107: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	78,  // 108: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	89,  // 109: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	77,  // 110: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	88,  // 111: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	87,  // 112: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	71,  // 113: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
+	86,  // 114: grove.frontend.v1.Result.warnings:type_name -> grove.frontend.v1.Warning
+	91,  // 115: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	94,  // 116: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	93,  // 117: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	81,  // 118: grove.frontend.v1.Transaction.note:type_name -> grove.frontend.v1.Note
+	96,  // 119: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	95,  // 120: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	82,  // 121: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	82,  // 122: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	98,  // 123: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	12,  // 124: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	14,  // 125: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	21,  // 126: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	16,  // 127: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	18,  // 128: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	13,  // 129: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	15,  // 130: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	21,  // 131: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	17,  // 132: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	19,  // 133: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	129, // [129:134] is the sub-list for method output_type
+	124, // [124:129] is the sub-list for method input_type
+	124, // [124:124] is the sub-list for extension type_name
+	124, // [124:124] is the sub-list for extension extendee
+	0,   // [0:124] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -8863,18 +8968,18 @@ func file_frontend_proto_init() {
 	file_frontend_proto_msgTypes[62].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[64].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[68].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[72].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[76].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[81].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[83].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[73].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[77].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[82].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[84].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[85].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   88,
+			NumMessages:   89,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
