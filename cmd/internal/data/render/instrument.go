@@ -7,13 +7,21 @@ import (
 )
 
 // The functions that instrument adds. The parser does not know them, so no user's template can call them.
-const printFunction, orFunction, stepFunction, enterFunction, leaveFunction = "_print", "_or", "_step", "_enter", "_leave"
+const (
+	printFunction = "_print"
+	orFunction    = "_or"
+	withFunction  = "_with"
+	rangeFunction = "_range"
+	stepFunction  = "_step"
+	enterFunction = "_enter"
+	leaveFunction = "_leave"
+)
 
 // addedCalls matches the added functions in an error of text/template.
-var addedCalls = regexp.MustCompile(` \| _or (true|false)| at <_[^>]*>|error calling _\w+: `)
+var addedCalls = regexp.MustCompile(` \| _or (true|false)| \| _(with|range)| at <_[^>]*>|error calling _\w+: `)
 
-// instrument adds the checks for which text/template has no hook: of each printed value, of each value that 'or' replaces,
-// and of the limits in each loop. isTest says that only the truth of the node matters.
+// instrument adds the checks for which text/template has no hook: of each printed value, of each value that 'or' replaces or
+// that 'with' or 'range' skips, and of the limits in each loop. isTest says that only the truth of the node matters.
 func instrument(n parse.Node, isTest bool) {
 	switch n := n.(type) {
 	case *parse.ListNode:
@@ -28,9 +36,14 @@ func instrument(n parse.Node, isTest bool) {
 	case *parse.IfNode:
 		instrumentBranch(&n.BranchNode, true)
 	case *parse.WithNode:
+		isUsed := usesValue(n.List, n.Pipe.Decl, true)
 		instrumentBranch(&n.BranchNode, false)
+		if isUsed {
+			checkSubject(n.Pipe)
+		}
 	case *parse.RangeNode:
 		instrumentBranch(&n.BranchNode, false)
+		n.Pipe.Cmds = append(n.Pipe.Cmds, call(n, rangeFunction))
 		n.List.Nodes = slices.Insert(n.List.Nodes, 0, action(call(n, stepFunction)))
 	case *parse.TemplateNode:
 		instrument(n.Pipe, false)

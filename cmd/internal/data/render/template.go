@@ -64,7 +64,8 @@ func (t *Template) Render(ctx context.Context, tree Tree, warn func(message stri
 	defer cancel()
 	r := &rendering{ctx: ctx, tree: tree, invalid: map[string]string{}}
 	err := template.Must(t.parsed.Clone()).Funcs(functions(yamlKeys{})).Funcs(template.FuncMap{ // Clone cannot fail
-		printFunction: printable, orFunction: beforeFallback, stepFunction: r.step, enterFunction: r.enter, leaveFunction: r.leave,
+		printFunction: printable, orFunction: beforeFallback, withFunction: beforeWith, rangeFunction: beforeRange,
+		stepFunction: r.step, enterFunction: r.enter, leaveFunction: r.leave,
 	}).Execute(r, &node{r, "."})
 	if len(r.invalid) > 0 && !maps.Equal(r.invalid, t.warned) {
 		first := slices.Min(slices.Collect(maps.Keys(r.invalid)))

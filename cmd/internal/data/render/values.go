@@ -80,3 +80,19 @@ func beforeFallback(isConstant bool, value any) (any, error) {
 	}
 	return value, nil
 }
+
+// beforeWith checks a value that the body of a 'with' uses, and that 'with' skips if it is false.
+func beforeWith(value any) (any, error) {
+	if _, isUntrue := value.(untrue); isUntrue || value == false {
+		return nil, fmt.Errorf(`'with' would skip the value %v; to keep it, write: with VALUE | default "" | print; to test it, use 'if'`, reveal(value))
+	}
+	return value, nil
+}
+
+// beforeRange refuses an untrue, which 'range' would take for an empty list.
+func beforeRange(value any) (any, error) {
+	if _, isUntrue := value.(untrue); isUntrue {
+		return nil, fmt.Errorf("'range' needs a list or a map, and not the value %v; to skip it, use 'if'", reveal(value))
+	}
+	return value, nil
+}

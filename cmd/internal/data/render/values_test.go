@@ -34,6 +34,42 @@ func TestOrDoesNotReplaceAValue(t *testing.T) {
 	})
 }
 
+func TestWithDoesNotSkipAValue(t *testing.T) {
+	const cure = `error: to keep it, write: with VALUE | default "" | print`
+	for _, word := range []string{"off", "no", "N", "0", "false"} {
+		wantOutputs(t, "yaml", "{a: "+word+", b: x}", map[string]string{
+			`{{with $c.a}}{{.}}{{end}}`:                                          cure,
+			`{{with index $c "a" | default "on"}}{{printf "%v" .}}{{end}}`:       cure,
+			`{{with $c.a}}{{.}}{{else}}on{{end}}`:                                cure,
+			`{{with index $c "x"}}x{{else with $c.a}}{{.}}{{end}}`:               cure,
+			`{{with $v := $c.a}}{{with $c.b}}{{$v}}{{end}}{{end}}`:               cure,
+			`{{with $c.a}}{{if $c.b}}{{. | toUpper}}{{end}}{{end}}`:              cure,
+			`{{with and $c.b $c.a}}{{.}}{{end}}`:                                 cure,
+			`{{with (or (index $c "x") $c.a)}}{{.}}{{end}}`:                      cure,
+			`{{define "t"}}{{.}}{{end}}{{with $c.a}}{{template "t" .}}{{end}}`:   cure,
+			`{{define "t"}}{{with .}}{{.}}{{end}}{{end}}{{template "t" $c.a}}`:   cure,
+			`{{range $c}}{{with .}}{{.}}{{end}}{{end}}`:                          cure,
+			`{{with $c.a}}{{range $c.b | split ","}}{{else}}{{.}}{{end}}{{end}}`: cure,
+
+			`{{with index $c "a" | default "" | print}}a {{.}}{{end}}`: "a " + word,
+			`-{{with index $c "x" | default "" | print}}{{.}}{{end}}`:  "-",
+			`-{{with index $c "x"}}{{.}}{{end}}`:                       "-",
+			`-{{with $c.a}}{{.cert}}{{index . "key"}}{{end}}`:          "-",
+			`-{{with $c.a}}{{range .}}{{.}}{{end}}{{end}}`:             "-",
+			`-{{with $c.a}}{{with $c.b}}{{.}}{{end}}{{end}}`:           "-",
+			`-{{with and $c.a $c.b}}{{.}}{{end}}`:                      "-",
+			`-{{with (and $c.a $c.b)}}{{.}}{{end}}`:                    "-",
+			`-{{with $c.b | and $c.a}}{{.}}{{end}}`:                    "-",
+		})
+	}
+	wantOutputs(t, "yaml", "{a: off, b: on}", map[string]string{
+		`{{with $c.b}}{{.}}{{end}}`:      "on",
+		`{{range $c.a}}{{.}}{{end}}`:     "error: 'range' needs a list or a map",
+		"\n{{with $c.a}}{{.}}{{end}}":    `error: test:2:7: executing "test": 'with' would skip the value off;`,
+		`-{{range index $c "x"}}{{end}}`: "-",
+	})
+}
+
 func TestErrorNamesTheLineAndQuotesOnlyTheUsersText(t *testing.T) {
 	wantOutputs(t, "json", settings, map[string]string{
 		"\n\n{{$c.none}}":          `error: test:3:2: executing "test": the value is null`,
