@@ -162,7 +162,7 @@ func (n machine) Notify(notice fsm.Notice) error {
 		n.keys.waits.Record(notice.Effects)
 	case fsm.EffectsOmitted:
 		n.logger.Warn("a transaction has deleted more nodes than the change log has memory for: its readers get a gap",
-			"zxid", state.Zxid, "nodes", tree.Count(notice.Effects))
+			"zxid", fmt.Sprintf("%#x", state.Zxid), "nodes", tree.Count(notice.Effects))
 	case fsm.SessionExpired:
 		if served := n.connections.served[notice.Record.Session]; served != nil {
 			served.End(fmt.Errorf("%w: it expired, because its client was silent for the time-out", sdk.ErrSessionClosed))

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -23,7 +24,11 @@ func (s *Server) feed(host sdk.Host) http.HandlerFunc {
 			askForLogin(w, r, "log in as an administrator, or as a user of auth.super, with basic authentication")
 			return
 		}
-		from, err := strconv.ParseInt(r.URL.Query().Get("from"), 10, 64)
+		digits, base := r.URL.Query().Get("from"), 10
+		if rest, ok := strings.CutPrefix(digits, "0x"); ok { // as the commands and the logs print a zxid
+			digits, base = rest, 16
+		}
+		from, err := strconv.ParseInt(digits, base, 64)
 		if err != nil {
 			http.Error(w, "from: must be a zxid", http.StatusBadRequest)
 			return

@@ -175,7 +175,7 @@ func (f *Frontend) createStream(ctx context.Context, host sdk.Host, b *broker, r
 		return err
 	}
 	f.failedFills.Store(0)
-	f.log.Info("the NATS stream is filled", "zxid", c.Until, "took", time.Since(began).Round(time.Millisecond).String())
+	f.log.Info("the NATS stream is filled", "zxid", fmt.Sprintf("%#x", c.Until), "took", time.Since(began).Round(time.Millisecond).String())
 	return nil
 }
 

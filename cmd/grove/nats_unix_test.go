@@ -68,7 +68,7 @@ func TestStreamOfARestoredServerHasAGap(t *testing.T) {
 	restored.write("koanf.yaml", withSuperuser)
 	restored.start()
 	restored.grove("create", "/later")
-	restored.expect(restored.nats("tail", "--from", "all", "-n", "1"), `\ngap: the changes after zxid 0 .*\ngrove.created.later `)
+	restored.expect(restored.nats("tail", "--from", "all", "-n", "1"), `\ngap: the changes after zxid 0x0 .*\ngrove.created.later `)
 	gap, later, saved := restored.published("grove.gap"), restored.published("grove.created.later"), restored.published("grove.snapshot.saved")
 	if gap.Sequence > saved.Sequence || later.Sequence > saved.Sequence {
 		t.Errorf("the stream has the gap at %d, the change at %d and the snapshot at %d", gap.Sequence, later.Sequence, saved.Sequence)

@@ -74,7 +74,7 @@ func (d *decoder) header(l Limits) (w *Window, count uint64) {
 	w.floor = int64(binary.BigEndian.Uint64(b[8:]))
 	count = binary.BigEndian.Uint64(b[16:])
 	if w.floor < 0 {
-		d.corrupt("it begins after the zxid %d", w.floor)
+		d.corrupt("it begins after the zxid %#x", w.floor)
 	}
 	if v == versionEpochs {
 		d.marks, w.marked = true, true

@@ -1,6 +1,7 @@
 package changelog
 
 import (
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -139,7 +140,7 @@ func (l *Log) reportDropped(first, end int, w *feed.Window) {
 		l.folder.NoteDamage(missing(l.folder.Path, blocks[first-1], blocks[first]))
 	default:
 		l.cfg.Logger.Info("the change log on disk does not lead to the present state, and begins again",
-			"ended", blocks[end-1].last.zxid, "floor", w.Floor())
+			"ended", fmt.Sprintf("%#x", blocks[end-1].last.zxid), "floor", fmt.Sprintf("%#x", w.Floor()))
 	}
 }
 

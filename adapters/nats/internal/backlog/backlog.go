@@ -92,7 +92,7 @@ const (
 func open(ctx context.Context, c Config) (*backlog, error) {
 	status, err := catchUp(ctx, c)
 	if err != nil {
-		return nil, fmt.Errorf("wait for zxid %d: %w", c.Until, err)
+		return nil, fmt.Errorf("wait for zxid %#x: %w", c.Until, err)
 	}
 	if c.OnlyGap {
 		status.Floor = status.Last

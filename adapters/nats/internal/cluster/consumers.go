@@ -93,7 +93,7 @@ func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.
 		}
 		if owed = owed || lacks; lacks {
 			log.Warn("NATS cannot move a consumer with this deliver policy back to its place: it gets a gap, and 'grove nats tail --from ZXID' shows what it has missed",
-				"stream", name, "consumer", p.Config.Name, "policy", p.Config.DeliverPolicy, "zxid", p.Position.Zxid-1)
+				"stream", name, "consumer", p.Config.Name, "policy", p.Config.DeliverPolicy, "zxid", fmt.Sprintf("%#x", p.Position.Zxid-1))
 		}
 	}
 	if !owed {

@@ -66,7 +66,7 @@ func (m *Manager) seek(ctx context.Context, v Viewer, to selection) *nats.Msg {
 		m.Log.Info("a change of a subscription is skipped", "name", moved.Name, "id", to.ID, "by", v.Login)
 		return replyOf(map[string]string{"skipped": moved.OldestPath})
 	}
-	m.Log.Info("the offset of a subscription is moved", "name", moved.Name, "id", to.ID, "zxid", moved.Offset.Zxid, "by", v.Login)
+	m.Log.Info("the offset of a subscription is moved", "name", moved.Name, "id", to.ID, "zxid", fmt.Sprintf("%#x", moved.Offset.Zxid), "by", v.Login)
 	return replyOf(map[string]int64{"zxid": moved.Offset.Zxid})
 }
 

@@ -62,7 +62,7 @@ func (u *updater) startAt(zxid int64) error {
 	u.start = zxid
 	for _, e := range u.bucket.entries {
 		if e.zxid > zxid {
-			return fmt.Errorf("the bucket has changes up to zxid %d, and the tree up to %d: this server has not caught up yet", e.zxid, zxid)
+			return fmt.Errorf("the bucket has changes up to zxid %#x, and the tree up to %#x: this server has not caught up yet", e.zxid, zxid)
 		}
 	}
 	return nil

@@ -157,13 +157,13 @@ func (f *follower) publishTransaction(ctx context.Context, txn *sdk.Transaction)
 	first := 0
 	switch at := f.position; {
 	case !at.EndsTransaction() && (txn.Zxid != at.Zxid || len(txn.Changes) != at.Size):
-		return fmt.Errorf("%w: it ends within transaction %d of %d changes, and the tree continues with transaction %d of %d changes: "+
+		return fmt.Errorf("%w: it ends within transaction %#x of %d changes, and the tree continues with transaction %#x of %d changes: "+
 			"the stream has the history of another tree, or was published with other paths or kinds",
 			jsapi.ErrUnusable, at.Zxid, at.Size, txn.Zxid, len(txn.Changes))
 	case !at.EndsTransaction():
 		first = at.Index + 1
 	case txn.Zxid <= at.Zxid:
-		return fmt.Errorf("the change log has zxid %d after zxid %d", txn.Zxid, at.Zxid)
+		return fmt.Errorf("the change log has zxid %#x after zxid %#x", txn.Zxid, at.Zxid)
 	}
 	if visibility := f.Format.Visibility; txn.Zxid <= f.doubt.until {
 		defer func() { f.Format.Visibility = visibility }()
@@ -193,7 +193,7 @@ func (f *follower) publishChange(ctx context.Context, txn *sdk.Transaction, inde
 	if size, fits := f.Format.Fits(msg); !fits {
 		f.counters.skipped.Add(1)
 		f.Log.Warn("a change is larger than NATS accepts, and is not published: raise max_payload of the NATS server, or max_msg_size of the stream",
-			"zxid", txn.Zxid, "path", txn.Changes[index].Path, "bytes", size, "limit", f.Format.MaxPayload)
+			"zxid", fmt.Sprintf("%#x", txn.Zxid), "path", txn.Changes[index].Path, "bytes", size, "limit", f.Format.MaxPayload)
 		msg = f.Format.SkippedChange(txn, index, size)
 	}
 	if err := f.watchLaggards(ctx, msg.Bytes()); err != nil {

@@ -2,6 +2,7 @@ package publisher
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -36,7 +37,7 @@ func (f *follower) publishGain(ctx context.Context, snapshot sdk.Snapshot, gain 
 		f.position = message.After(snapshot.Zxid())
 	} else {
 		f.counters.gaps.Add(1)
-		f.Log.Info("the stream may read more nodes: it gets a gap and those nodes", "to", snapshot.Zxid())
+		f.Log.Info("the stream may read more nodes: it gets a gap and those nodes", "to", fmt.Sprintf("%#x", snapshot.Zxid()))
 		f.position.Zxid = 0
 		if err := f.sendGap(ctx, snapshot.Zxid(), false); err != nil {
 			return err

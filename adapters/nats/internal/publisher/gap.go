@@ -23,7 +23,7 @@ const nodeBatch = 16
 // finishSnapshot can walk the tree.
 func (f *follower) bridgeGap(ctx context.Context, floor int64) error {
 	if after := f.position.ResumeAfter(); floor <= after {
-		return fmt.Errorf("the change log begins after zxid %d, but does not continue after zxid %d", floor, after)
+		return fmt.Errorf("the change log begins after zxid %#x, but does not continue after zxid %#x", floor, after)
 	}
 	if f.term != nil {
 		if err := cmp.Or(f.awaitStored(ctx), f.term.AvoidGap(ctx, f.position.ResumeAfter(), floor)); err != nil {
@@ -82,7 +82,7 @@ func (f *follower) awaitStored(ctx context.Context) error {
 // It notes a loss for the consumers that receive no gap.
 func (f *follower) publishGap(ctx context.Context, zxid int64, withSnapshot bool) error {
 	f.counters.gaps.Add(1)
-	f.Log.Warn("changes are missing in the stream: the change log no longer has them", "after", f.position.Zxid, "to", zxid, "snapshot", withSnapshot)
+	f.Log.Warn("changes are missing in the stream: the change log no longer has them", "after", fmt.Sprintf("%#x", f.position.Zxid), "to", fmt.Sprintf("%#x", zxid), "snapshot", withSnapshot)
 	if f.position.Zxid != 0 { // the first gap of a stream is no loss for a new consumer
 		f.noteUntold(ctx)
 	}
@@ -172,7 +172,7 @@ func (f *follower) openSnapshot(ctx context.Context) (sdk.Snapshot, error) {
 		return nil, fmt.Errorf("snapshot: %w", err)
 	}
 	if snapshot.Zxid() < f.position.Zxid {
-		return nil, errors.Join(fmt.Errorf("the snapshot ends with zxid %d, and the stream with %d: this server has not caught up yet",
+		return nil, errors.Join(fmt.Errorf("the snapshot ends with zxid %#x, and the stream with %#x: this server has not caught up yet",
 			snapshot.Zxid(), f.position.Zxid), snapshot.Close())
 	}
 	return closedOnce{snapshot, sync.OnceValue(snapshot.Close)}, nil

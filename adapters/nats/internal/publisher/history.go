@@ -32,7 +32,7 @@ func compareHistory(ctx context.Context, host sdk.Host, zxid int64) error {
 		return fmt.Errorf("status: %w", err)
 	}
 	if status.Role == sdk.RoleLeader && status.Serving && status.Zxid < zxid {
-		return fmt.Errorf("the stream ends with zxid %d, and the tree with %d: the stream has the history of another tree", zxid, status.Zxid)
+		return fmt.Errorf("the stream ends with zxid %#x, and the tree with %#x: the stream has the history of another tree", zxid, status.Zxid)
 	}
 	return nil
 }

@@ -173,7 +173,7 @@ func (f *follower) repeatNodes(ctx context.Context, config jetstream.StreamConfi
 func (f *follower) gapFromStart(ctx context.Context, zxid int64) error {
 	f.findAudience(ctx)
 	f.counters.gaps.Add(1)
-	f.Log.Warn("subscribers may lack changes that the stream does not have: it gets a gap", "to", zxid, "snapshot", f.Snapshots)
+	f.Log.Warn("subscribers may lack changes that the stream does not have: it gets a gap", "to", fmt.Sprintf("%#x", zxid), "snapshot", f.Snapshots)
 	f.position.Zxid = 0
 	return f.sendGap(ctx, zxid, f.Snapshots)
 }

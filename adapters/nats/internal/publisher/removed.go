@@ -68,11 +68,11 @@ func (f *follower) handleRemoval(ctx context.Context, r removal) error {
 		return err
 	case !r.purged:
 		f.Log.Warn("the last messages of the stream were lost or purged: they are published again, without data that has changed since",
-			"after", f.position.Zxid, "to", last)
+			"after", fmt.Sprintf("%#x", f.position.Zxid), "to", fmt.Sprintf("%#x", last))
 		f.doubt, err = readDoubt(ctx, f.Host, f.position.ResumeAfter(), last, status.Last)
 		return err
 	}
-	f.Log.Info("the last messages of the stream were purged: a gap replaces them", "after", f.position.Zxid, "to", last)
+	f.Log.Info("the last messages of the stream were purged: a gap replaces them", "after", fmt.Sprintf("%#x", f.position.Zxid), "to", fmt.Sprintf("%#x", last))
 	f.findAudience(ctx)
 	f.noteUntold(ctx)
 	return f.sendGap(ctx, last, f.position.InSnapshot)

@@ -94,7 +94,7 @@ func (s *server) catchUp(ctx context.Context, zxid int64) error {
 		select {
 		case <-time.After(catchUpInterval):
 		case <-ctx.Done():
-			return fmt.Errorf("this member has not reached zxid %d, with which the stream ends: ask again", zxid)
+			return fmt.Errorf("this member has not reached zxid %#x, with which the stream ends: ask again", zxid)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package takeover
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -216,7 +217,7 @@ func (c *call) create(ctx context.Context, start sdk.Position) error {
 	if err != nil {
 		return err
 	}
-	c.config.Log.Info("a subscription has taken over the offset of a JetStream consumer", "name", r.Name, "zxid", start.Zxid)
+	c.config.Log.Info("a subscription has taken over the offset of a JetStream consumer", "name", r.Name, "zxid", fmt.Sprintf("%#x", start.Zxid))
 	if err := c.consumer.delete(ctx); err != nil {
 		c.config.Log.Warn("the JetStream consumer of a subscription is not deleted yet", "name", r.Name, "error", err)
 	}

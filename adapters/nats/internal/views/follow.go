@@ -140,7 +140,7 @@ func (w *view) catchUp() {
 // readForCopy returns a page that was read with the rights of the copy's snapshot, or a gap if the login has others now.
 func (w *view) readForCopy(ctx context.Context, q followRequest, at message.Position, status sdk.Status) (page, error) {
 	if status.Zxid < at.Zxid {
-		return page{}, fmt.Errorf("this member has not reached zxid %d: ask again", at.Zxid)
+		return page{}, fmt.Errorf("this member has not reached zxid %#x: ask again", at.Zxid)
 	}
 	rights, err := w.host.readableAt(w.life, q.Path)
 	if err != nil {

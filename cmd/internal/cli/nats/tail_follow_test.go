@@ -86,7 +86,7 @@ func TestNatsTailReadsTheChangeLogWithoutJetStream(t *testing.T) {
 	m.put("/z", "")
 	m.publish(url)
 	for want, args := range map[string][]string{
-		`grove.created.a%2Eb zxid=\d+ path=/a.b "é\\n"\ngrove.created.a%2Eb.x .*`:     {"--from", "all", "-n", "2", "/a.b"},
+		`grove.created.a%2Eb zxid=0x\w+ path=/a.b "é\\n"\ngrove.created.a%2Eb.x .*`:   {"--from", "all", "-n", "2", "/a.b"},
 		`grove.created.a%2Eb.x .*\ngrove.created.z .*`:                                {"--from", fmt.Sprint(from), "-n", "2"},
 		`\{"subject":"grove.created.z","headers":\{.*"Grove-Path":"/z".*,"body":""\}`: {"--from", "0x0", "-n", "1", "--json", "grove.*.z"},
 	} {
@@ -111,7 +111,7 @@ func TestNatsTailSaysWhenChangesAreMissing(t *testing.T) {
 	for from, want := range map[string]bool{"all": true, fmt.Sprint(last): false} {
 		var stderr strings.Builder
 		out, err := natsTail(t.Context(), &stderr, "--url", url, "--from", from, "-n", "1", "/last")
-		if got := strings.Contains(stderr.String(), "gap: the changes after zxid 0 through"); err != nil || got != want || out == "" {
+		if got := strings.Contains(stderr.String(), "gap: the changes after zxid 0x0 through"); err != nil || got != want || out == "" {
 			t.Errorf("--from %s: %q, %q, %v", from, out, stderr.String(), err)
 		}
 	}

@@ -50,9 +50,9 @@ func isRefusalOf(subject string, err error) bool {
 // printGap prints the warning for the message of a gap.
 func (t *tail) printGap(header nats.Header) {
 	from, to := header.Get("Grove-Gap-From"), header.Get("Grove-Gap-To")
-	gap := fmt.Sprintf("the changes after zxid %s through %s are missing", from, to)
+	gap := fmt.Sprintf("the changes after zxid %s through %s are missing", spellZxid(from), spellZxid(to))
 	if from == to {
-		gap = fmt.Sprintf("after zxid %s, you may read other nodes than before", to)
+		gap = fmt.Sprintf("after zxid %s, you may read other nodes than before", spellZxid(to))
 	}
 	t.warnOfGap(gap)
 }

@@ -74,7 +74,7 @@ func TestNatsTailWithoutFromReportsAGapBesideItsFilter(t *testing.T) {
 	if err := conn.PublishMsg(&nats.Msg{Subject: "grove.gap", Header: nats.Header{"Grove-Gap-From": {"5"}, "Grove-Gap-To": {"8"}}}); err != nil {
 		t.Fatal(err)
 	}
-	tail.expect("gap: the changes after zxid 5 through 8 are missing")
+	tail.expect("gap: the changes after zxid 0x5 through 0x8 are missing")
 }
 
 // A user may only subscribe to one filter. The command says what it cannot notice, and what --from needs.

@@ -1,6 +1,9 @@
 package nats
 
 import (
+	"fmt"
+	"slices"
+	"strconv"
 	"unicode/utf8"
 
 	"github.com/nats-io/nats.go"
@@ -15,11 +18,24 @@ func (t *tail) print(subject string, header nats.Header, body []byte) error {
 	for _, show := range []struct{ word, header string }{
 		{"zxid", "Grove-Zxid"}, {"path", "Grove-Path"}, {"withheld", "Grove-Withheld"}, {"snapshot", "Grove-Snapshot"}, {"from", "Grove-Gap-From"}, {"to", "Grove-Gap-To"},
 	} {
-		if value := header.Get(show.header); value != "" {
+		value := header.Get(show.header)
+		if slices.Contains([]string{"zxid", "from", "to"}, show.word) {
+			value = spellZxid(value)
+		}
+		if value != "" {
 			line += " " + show.word + "=" + value
 		}
 	}
 	return t.out.Printf("%s %q\n", line, body)
+}
+
+// spellZxid converts the decimal zxid of a header to the form that all commands print. It leaves other text alone.
+func spellZxid(header string) string {
+	zxid, err := strconv.ParseInt(header, 10, 64)
+	if err != nil {
+		return header
+	}
+	return fmt.Sprintf("%#x", zxid)
 }
 
 // messageJSON holds a message as --json prints it, with "body" for text and "body_base64" for other data.

@@ -24,9 +24,9 @@ func TestNatsTailTakesAPath(t *testing.T) {
 			}
 		}
 	}
-	const want = `grove.changed.a%2Eb.x zxid=1 ""
-grove.changed.a%2Eb zxid=3 ""
-grove.changed.a%2Eb.x.y zxid=5 ""
+	const want = `grove.changed.a%2Eb.x zxid=0x1 ""
+grove.changed.a%2Eb zxid=0x3 ""
+grove.changed.a%2Eb.x.y zxid=0x5 ""
 `
 	if got, err := natsTail(t.Context(), &notify{call: publish}, "--url", url, "--login", "ben:other", "-n", "3", "/a.b"); err != nil || got != want {
 		t.Errorf("%q, %v", got, err)

@@ -72,7 +72,7 @@ func TestNatsTailListens(t *testing.T) {
 		}
 	}
 	got, err := natsTail(ctx, &notify{call: publish}, "--url", url, "-n", "1")
-	if want := "grove.created.n9 zxid=9 path=/n9 \"é9\\n\"\n"; err != nil || got != want {
+	if want := "grove.created.n9 zxid=0x9 path=/n9 \"é9\\n\"\n"; err != nil || got != want {
 		t.Errorf("%q %v, want %q", got, err, want)
 	}
 	for _, args := range [][]string{{"--url", url}, {"--url", url, "--from", "10"}} { // interrupted while it waits

@@ -53,7 +53,7 @@ func fetchChangeLog(ctx context.Context, env *cli.Env, from int64) ([]rehearse.T
 			fmt.Fprintf(env.Out.Stderr, "note: only the changes in memory are checked: --from %d checks those on disk too\n", begins.Disk)
 		}
 	} else if admin.GetJSON(ctx, address, "/status", &begins) == nil && from > begins.Zxid {
-		return nil, fmt.Errorf("--from: the server's last zxid is %d, so there is nothing to check", begins.Zxid)
+		return nil, fmt.Errorf("--from: the server's last zxid is %#x, so there is nothing to check", begins.Zxid)
 	}
 	resp, err := admin.GetWithLogin(ctx, address, fmt.Sprintf("/feed?from=%d", from))
 	if err != nil {

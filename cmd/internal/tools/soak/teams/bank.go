@@ -174,7 +174,7 @@ func transfer(ctx context.Context, c zooKeeperConn, large bool) error {
 // checkSum checks an update of a mirror. A mirror works if it follows the changes, and has caught up with the writers.
 func (u *user) checkSum(update mirror.Update) {
 	if sum, nodes := sumOf(update.Nodes); nodes > 0 { // a member that is behind may not have the nodes yet
-		u.note(Sums, sum == bankSum && nodes == bankNodes, "has the sum %d in %d nodes at zxid %d", sum, nodes, update.Zxid)
+		u.note(Sums, sum == bankSum && nodes == bankNodes, "has the sum %d in %d nodes at zxid %#x", sum, nodes, update.Zxid)
 		if !update.Fresh && update.Zxid >= u.team.all.awaited.Load() {
 			u.successes.Add(1)
 		}

@@ -69,13 +69,13 @@ func (c *consumer) see(change natsmirror.StreamChange) {
 	if !own || change.Kind != sdk.Created && change.Kind != sdk.Changed {
 		return
 	}
-	c.note(Places, change.Zxid >= c.last || change.Deliveries > 1, "got write %d at zxid %d after zxid %d", got.Number, change.Zxid, c.last)
+	c.note(Places, change.Zxid >= c.last || change.Deliveries > 1, "got write %d at zxid %#x after zxid %#x", got.Number, change.Zxid, c.last)
 	c.last = max(c.last, change.Zxid)
 	if got.Number <= c.reached { // Grove repeats a change, or a write without an answer was applied late
 		return
 	}
 	lacks := c.of.acknowledgedBetween(c.reached, got.Number)
-	c.note(Streams, c.excused || len(lacks) == 0, "got write %d at zxid %d, but neither the writes %v nor a gap",
+	c.note(Streams, c.excused || len(lacks) == 0, "got write %d at zxid %#x, but neither the writes %v nor a gap",
 		got.Number, change.Zxid, lacks)
 	c.reached, c.excused = got.Number, false
 	if acknowledged := c.of.acknowledged.Load(); c.reached >= acknowledged {
