@@ -26,6 +26,8 @@ type (
 	ChangedNode = control.ChangedNode
 	// ChangedTransaction is an element of a ChangedReply.
 	ChangedTransaction = control.ChangedTransaction
+	// OutsideChanges is a part of a ChangedReply.
+	OutsideChanges = control.OutsideChanges
 )
 
 // A ChangedReply has at most MaxListed transactions. It names at most maxNamed changes of each, with maxNamedBytes of paths.
@@ -54,12 +56,14 @@ type changedNodes struct {
 	reached bool  // reply.After is not later than the point
 	byPath  map[string]*ChangedNode
 	bytes   int // of the keys of byPath
+
+	outsideBytes int // of the paths of the readable changes outside the subtree
 }
 
 // listChanged answers a ChangedRequest. A search can read the whole change log, so it waits for its turn.
 func (n *Node) listChanged(ctx context.Context, by sdk.Operator, request ChangedRequest) ChangedReply {
 	c := changedNodes{node: n, who: by.Identities, request: request, byPath: make(map[string]*ChangedNode)}
-	party, err := c.authorize()
+	party, err := c.authorize(request.Path)
 	if err == nil {
 		err = n.feeds.searches.run(ctx, party, c.collect)
 	}
@@ -74,8 +78,7 @@ func (n *Node) listChanged(ctx context.Context, by sdk.Operator, request Changed
 
 // authorize fails unless the client may read the root. It returns the party in whose queue the search waits. All clients
 // that may not write there share one queue, so that they cannot hold up a rollback for long.
-func (c *changedNodes) authorize() (party string, err error) {
-	root := c.request.Path
+func (c *changedNodes) authorize(root string) (party string, err error) {
 	if sdk.ValidatePath(root) != nil || root == "/" || watchext.IsSystem(root) {
 		return "", errors.New("the change log does not cover this path")
 	}
@@ -115,6 +118,12 @@ func (c *changedNodes) collect(ctx context.Context) error {
 		c.reply.Nodes = append(c.reply.Nodes, *node)
 	}
 	slices.SortFunc(c.reply.Nodes, func(a, b ChangedNode) int { return cmp.Compare(a.Path, b.Path) })
+	if outside := c.reply.Outside; outside != nil {
+		isSingle := c.request.After+1 == c.request.Until
+		if _, err := c.authorize(outside.Root); err != nil || outside.Hidden || !isSingle {
+			outside.Root = ""
+		}
+	}
 	return nil
 }
 
@@ -223,11 +232,15 @@ func (c *changedNodes) add(s *fsm.State, t sdk.Transaction, aclOf aclFinder) err
 	if all == 0 {
 		return nil
 	}
+	unfiltered := t.Changes
 	if !s.KeepReadable(&t, c.who, "", aclOf) {
 		return errBeforeChangeLog
 	}
 	if _, readable := c.count(t.Changes); readable < toUndo {
 		return errHiddenNodes
+	}
+	if toUndo > 0 {
+		c.noteOutside(unfiltered, t.Changes)
 	}
 	for i := range t.Changes {
 		switch change := &t.Changes[i]; {
@@ -268,11 +281,66 @@ func (c *changedNodes) note(t *sdk.Transaction, change *sdk.Change) {
 		}
 		c.byPath[node.Path], c.bytes = node, c.bytes+len(node.Path)
 	}
-	node.Expired = change.Kind == sdk.Deleted && t.Session == 0
-	if node.Added && change.Kind == sdk.Deleted {
+	node.Deleted = change.Kind == sdk.Deleted
+	node.Expired = node.Deleted && t.Session == 0
+	if node.Added && node.Deleted {
 		delete(c.byPath, node.Path)
 		c.bytes -= len(node.Path)
 	}
+}
+
+// noteOutside adds the changes of one transaction to the reply's OutsideChanges. Of the changes that the client may not
+// read, the reply says only that there are some.
+func (c *changedNodes) noteOutside(all, readable []sdk.Change) {
+	createsInside := func(change sdk.Change) bool {
+		return change.Kind == sdk.Created && change.Owner == 0 && sdk.Below(change.Path, c.request.Path)
+	}
+	if c.request.Until == 0 && !slices.ContainsFunc(all, createsInside) {
+		return
+	}
+	unlisted := 0
+	for i := range all {
+		if c.isOutside(&all[i]) {
+			unlisted++
+		}
+	}
+	if unlisted == 0 {
+		return
+	}
+	if c.reply.Outside == nil {
+		c.reply.Outside = &OutsideChanges{Changes: []control.NodeChange{}, Root: c.request.Path}
+	}
+	outside := c.reply.Outside
+	for i := range readable {
+		change := &readable[i]
+		if !c.isOutside(change) {
+			continue
+		}
+		unlisted--
+		for outside.Root != "" && !sdk.Below(change.Path, outside.Root) {
+			outside.Root, _ = sdk.SplitPath(outside.Root)
+		}
+		c.outsideBytes += len(change.Path)
+		if listed := len(outside.Changes); listed > 0 && c.outsideBytes > maxNamedBytes || listed == maxNamed {
+			outside.Omitted++
+		} else {
+			outside.Changes = append(outside.Changes, control.NodeChange{Kind: change.Kind.String(), Path: strings.Clone(change.Path)})
+		}
+	}
+	outside.Hidden = outside.Hidden || unlisted > 0
+}
+
+// isOutside reports whether a change belongs into OutsideChanges. The empty parents that a write has created do not.
+func (c *changedNodes) isOutside(change *sdk.Change) bool {
+	switch {
+	case change.Owner != 0, change.Kind == sdk.ACLChanged, sdk.Below(change.Path, c.request.Path), watchext.IsSystem(change.Path):
+		return false
+	case c.request.Until == 0:
+		return change.Kind == sdk.Deleted
+	case change.Kind == sdk.Created && sdk.Below(c.request.Path, change.Path):
+		return len(change.Data) > 0 && string(change.Data) != "{}"
+	}
+	return true
 }
 
 // searchTurns lets one search of the change log run at a time. Only the first search of each party waits for the turn, so

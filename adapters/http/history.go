@@ -35,6 +35,11 @@ func (h historyClient) Do(_ context.Context, op sdk.Op) (sdk.Result, error) {
 	return m.Result, errors.Join(err, m.Code.Err())
 }
 
+// Reserve lets sdk/history wait for the memory of a diff.
+func (h historyClient) Reserve(ctx context.Context, bytes int) error {
+	return h.call.account.Reserve(ctx, bytes)
+}
+
 // historyFailure converts an error of sdk/history about a path to what the HTTP client gets.
 func historyFailure(err error, path string) error {
 	if f, ok := errors.AsType[*failure](err); ok {
@@ -174,7 +179,7 @@ func (h histories) compareTexts(c *call, t *texts) (any, error) {
 		return nil, err
 	}
 	before, after := []byte(t.Before), []byte(t.After)
-	err = c.account.keep(c.ctx, sdk.ForWork, parsingCost(before)+parsingCost(after))
+	err = c.account.keep(c.ctx, sdk.ForWork, len(before)+len(after)+textdiff.Cost(before, after))
 	if err != nil {
 		return nil, err
 	}
@@ -213,7 +218,7 @@ type restoring struct {
 	Path   string `json:"path"`
 	To     *int32 `json:"to"`
 	Number *int64 `json:"number"` // of the change, if several have that version
-	Mzxid  *int64 `json:"mzxid"`  // that the node must have; 0 if it must be missing
+	Mzxid  *Zxid  `json:"mzxid"`  // that the node must have; 0 if it must be missing
 
 	AllowNewReaders bool `json:"allow_new_readers"`
 }
@@ -251,7 +256,7 @@ func (h histories) rollBack(c *call, r *restoring) (any, error) {
 	}
 	var client history.Client = historyClient{c}
 	if r.Mzxid != nil {
-		client = guardedClient{historyClient{c}, r.Path, *r.Mzxid}
+		client = guardedClient{historyClient{c}, r.Path, int64(*r.Mzxid)}
 	}
 	restored, err := restore(c.ctx, client, r.Path, *r.To, number)
 	if err != nil {

@@ -228,9 +228,12 @@ func check(d *checker, t reflect.Type, at string) error {
 		kind = reflect.Int64
 	}
 	token, err := d.Token()
+	text, _ := token.(string)
 	switch {
 	case err != nil:
 		return badJSON(err)
+	case strings.HasPrefix(text, "0x") && (t == reflect.TypeFor[jsonop.Zxid]() || t == reflect.TypeFor[Zxid]()):
+		return nil
 	case token == json.Delim('{') && kind == reflect.Struct:
 		return checkKeys(d, t, at)
 	case token == json.Delim('[') && kind == reflect.Slice:

@@ -299,7 +299,7 @@ func (h rules) installRule(c *call, rule *Rule) (any, error) {
 type ruleChange struct {
 	Rule
 	Mode  string `json:"mode"`
-	Mzxid int64  `json:"mzxid"` // of the rule's node as the client has seen it; 0: any
+	Mzxid Zxid   `json:"mzxid"` // of the rule's node as the client has seen it; 0: any
 }
 
 // guardedCaller refuses to set a node that no longer has an mzxid. The version in the operation covers a later change.
@@ -324,7 +324,7 @@ func (h rules) changeRule(c *call, wanted *ruleChange) (any, error) {
 	switch {
 	case wanted.Mode == "":
 		return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
-			err := h.work.Rewrite(ctx, guardedCaller{caller, wanted.Mzxid}, &wanted.Rule)
+			err := h.work.Rewrite(ctx, guardedCaller{caller, int64(wanted.Mzxid)}, &wanted.Rule)
 			return ruleAnswer(&wanted.Rule), err
 		})
 	case !slices.Contains([]string{"enforce", "warn", "audit", "off"}, wanted.Mode):
@@ -333,7 +333,7 @@ func (h rules) changeRule(c *call, wanted *ruleChange) (any, error) {
 		return nil, bad("a request with mode has only the name and the mzxid beside it")
 	}
 	return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
-		err := h.work.SetMode(ctx, guardedCaller{caller, wanted.Mzxid}, wanted.Name, wanted.Mode)
+		err := h.work.SetMode(ctx, guardedCaller{caller, int64(wanted.Mzxid)}, wanted.Name, wanted.Mode)
 		if reporter, ok := h.work.(impactReporter); ok && err == nil {
 			wanted.Warnings = reporter.Impact(ctx, caller, wanted.Name)
 		}

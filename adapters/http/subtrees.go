@@ -61,7 +61,8 @@ type PlanOptions struct {
 type Plan struct {
 	Steps    []Step   `json:"steps"`
 	Warnings []string `json:"warnings,omitempty"`
-	Problem  string   `json:"problem,omitempty"` // of a dry run: why the real run would fail
+	Problem  string   `json:"problem,omitempty"`  // of a dry run: why the real run would fail
+	LeftOut  *LeftOut `json:"left_out,omitempty"` // of a revert
 
 	Fingerprint string `json:"fingerprint"` // the ID of the plan, as the commands print it
 }
@@ -76,7 +77,8 @@ type Step struct {
 	Before *string `json:"before,omitempty"`
 	After  *string `json:"after,omitempty"`
 
-	Diff string `json:"diff,omitempty"` // of a past transaction, in the unified format
+	Diff     string `json:"diff,omitempty"`     // of a past transaction, in the unified format
+	Indented bool   `json:"indented,omitempty"` // Diff compares JSON with added indents, because the data is one line
 }
 
 // subtrees exports, imports and copies subtrees.

@@ -20,6 +20,8 @@ type Caller interface {
 	Credentials() []client.Credential
 	// LastZxid returns the zxid of the last reply.
 	LastZxid() int64
+	// Reserve waits until the task may take so many bytes, in addition to the data that it has read.
+	Reserve(ctx context.Context, bytes int) error
 }
 
 // taskCaller implements Caller with the session of a request.
@@ -31,6 +33,11 @@ type taskCaller struct {
 
 // LastZxid implements Caller.
 func (t taskCaller) LastZxid() int64 { return t.zxid.Load() }
+
+// Reserve implements Caller.
+func (t taskCaller) Reserve(ctx context.Context, bytes int) error {
+	return t.call.account.Reserve(ctx, bytes)
+}
 
 // Do implements Caller.
 func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {

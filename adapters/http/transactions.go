@@ -2,7 +2,10 @@ package http
 
 import (
 	"context"
+	"fmt"
 	"math"
+
+	"github.com/grove-coordination/grove/adapters/internal/jsonop"
 )
 
 // Transactions lists the last transactions of a subtree, the oldest first.
@@ -31,10 +34,35 @@ type NodeChange struct {
 // Reverting is the body of a request that undoes transactions of a subtree, as the flags --revert and --to of 'grove
 // rollback' choose them.
 type Reverting struct {
-	Path string `json:"path"`
-	Zxid int64  `json:"zxid"` // the last transaction to undo; 0 for all up to now
-	To   int64  `json:"to"`   // the last transaction that stays; 0 to undo only Zxid
+	Path    string `json:"path"`
+	Zxid    Zxid   `json:"zxid"`    // the last transaction to undo; 0 for all up to now
+	To      Zxid   `json:"to"`      // the last transaction that stays; 0 to undo only Zxid
+	Partial bool   `json:"partial"` // otherwise nothing is written if the Plan has a LeftOut
 	PlanOptions
+}
+
+// Zxid is a zxid in the body of a request: a number, or a string as the commands print it.
+type Zxid int64
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (z *Zxid) UnmarshalJSON(text []byte) error {
+	if string(text) == "null" {
+		return nil
+	}
+	zxid, err := jsonop.Zxid(text).Parse()
+	if err != nil {
+		return fmt.Errorf(`%.40s is not a zxid, such as 47 or "0x2f"`, text)
+	}
+	*z = Zxid(zxid)
+	return nil
+}
+
+// LeftOut describes the changes outside a subtree, which a revert of the subtree does not undo.
+type LeftOut struct {
+	Changes []NodeChange `json:"changes"`           // the first changes that the caller may read
+	Omitted int          `json:"omitted,omitempty"` // the number of further readable changes
+	Hidden  bool         `json:"hidden,omitempty"`  // there are changes that the caller may not read
+	Root    string       `json:"root,omitempty"`    // a revert of this subtree undoes the whole transaction
 }
 
 func (s subtrees) listTransactions(c *call, path string) (any, error) {

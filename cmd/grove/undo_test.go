@@ -62,6 +62,64 @@ func TestPipelineUndoesItsImport(t *testing.T) {
 	})
 }
 
+// A move is one transaction with two paths. Its revert at one path would delete the only copy, or make a second copy.
+func TestRevertOfAMoveNeedsBothPaths(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := startSharedCluster(t)
+		lastZxid := func(user, path string) string {
+			return regexp.MustCompile(`0x\w+`).FindString(c.as(user, "history", "-r", path, "--limit", "1"))
+		}
+		refused := func(line string, wants ...string) string {
+			t.Helper()
+			stdout, stderr, status := runGrove(t, append(c.login("ann"), strings.Fields(line)...)...)
+			for _, want := range wants {
+				if status != 1 || !strings.Contains(stdout+stderr, want) {
+					t.Fatalf("%s: status %d without %q: %s%s", line, status, want, stdout, stderr)
+				}
+			}
+			return stdout + stderr
+		}
+		c.as("ann", "history", "on", "/shop")
+		c.as("ann", "create", "-p", "/shop/old/db", "data")
+		before := lastZxid("ann", "/shop")
+		c.as("ann", "mv", "/shop/old", "/shop/new")
+		moved := lastZxid("ann", "/shop")
+		refused("rollback /shop/new --revert "+moved, "left out: deleted /shop/old/db\n", "revert it at /shop, or add --partial")
+		refused("rollback /shop/new --dry-run --revert "+moved, "--partial")
+		refused("rollback /shop/new -r --to "+before, "may have been moved here", "--partial")
+		c.as("ann", "rollback", "/shop", "--revert", moved)
+		if got := c.as("ann", "ls", "/shop") + c.as("ann", "get", "/shop/old/db"); !strings.HasPrefix(got, "old\ndata") {
+			t.Errorf("after the revert: %q", got)
+		}
+
+		c.as("bob", "create", "/zebra/secret", "gift")
+		c.as("admin", "mv", "/zebra/secret", "/shop/gift", "--allow-new-readers")
+		revert := "rollback /shop/gift --revert " + lastZxid("ann", "/shop")
+		if said := refused(revert+" --json", `"hidden":true`, "nodes that this login may not read"); strings.Contains(said, "zebra") {
+			t.Errorf("the refusal names a node of another team: %s", said)
+		}
+		c.as("ann", strings.Fields(revert+" --partial")...)
+	})
+}
+
+func TestUndoOfAMoveHasTheFlagsThatItNeeds(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := startSharedCluster(t)
+		c.as("bob", "create", "/zebra/box", "--container")
+		c.as("bob", "create", "/zebra/box/db", "data")
+		_, stderr, _ := runGrove(t, append(c.login("admin"), "mv", "/zebra/box/db", "/shop/db", "--allow-new-readers")...)
+		undo := regexp.MustCompile(`(?m)^to undo: grove (.*)$`).FindStringSubmatch(stderr)
+		if undo == nil {
+			t.Fatalf("the move prints %q", stderr)
+		}
+		time.Sleep(3 * time.Minute) // the empty container disappears
+		c.must(strings.Fields(undo[1]))
+		if got := c.as("bob", "get", "/zebra/box/db"); !strings.HasPrefix(got, "data") {
+			t.Errorf("after the undo: %q", got)
+		}
+	})
+}
+
 // The default profile or a variable may name production by the time that the user runs the printed command.
 func TestUndoNamesTheClusterOfTheChange(t *testing.T) {
 	simulate(t, func(t *testing.T) {

@@ -20,15 +20,20 @@ type Comparison struct {
 
 // Compare reads two versions of a node, as [Version] does, and compares their data.
 func Compare(ctx context.Context, c Client, path string, from, to int32) (Comparison, error) {
-	return compare(path, false, func(side int) (Change, error) { return Version(ctx, c, path, []int32{from, to}[side]) })
+	return compare(ctx, c, path, false, func(side int) (Change, error) { return Version(ctx, c, path, []int32{from, to}[side]) })
 }
 
 // CompareAt is [Compare] for the changes with two values of [Change.Number].
 func CompareAt(ctx context.Context, c Client, path string, from, to int) (Comparison, error) {
-	return compare(path, true, func(side int) (Change, error) { return VersionAt(ctx, c, path, sdk.AnyVersion, []int{from, to}[side]) })
+	return compare(ctx, c, path, true, func(side int) (Change, error) { return VersionAt(ctx, c, path, sdk.AnyVersion, []int{from, to}[side]) })
 }
 
-func compare(path string, byNumber bool, read func(side int) (Change, error)) (Comparison, error) {
+// reserver is a Client in a server, which limits the memory of a request.
+type reserver interface {
+	Reserve(ctx context.Context, bytes int) error
+}
+
+func compare(ctx context.Context, c Client, path string, byNumber bool, read func(side int) (Change, error)) (Comparison, error) {
 	a, err := read(0)
 	if err != nil {
 		return Comparison{}, err
@@ -38,6 +43,11 @@ func compare(path string, byNumber bool, read func(side int) (Change, error)) (C
 		return Comparison{}, err
 	}
 	result := Comparison{From: a, To: b, Equal: bytes.Equal(a.Data, b.Data), Text: isText(a.Data) && isText(b.Data)}
+	if memory, ok := c.(reserver); ok && result.Text && !result.Equal {
+		if err := memory.Reserve(ctx, textdiff.Cost(a.Data, b.Data)); err != nil {
+			return Comparison{}, err
+		}
+	}
 	if result.Text {
 		label := func(c Change) string {
 			if byNumber {

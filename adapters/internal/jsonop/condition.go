@@ -2,6 +2,7 @@ package jsonop
 
 import (
 	"strconv"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -14,6 +15,15 @@ type Zxid string
 func (z *Zxid) UnmarshalJSON(text []byte) error {
 	*z = Zxid(text)
 	return nil
+}
+
+// Parse accepts a number, or a string with the hexadecimal form that the commands print.
+func (z Zxid) Parse() (int64, error) {
+	if digits, isHex := strings.CutPrefix(string(z), `"0x`); isHex {
+		zxid, err := strconv.ParseUint(strings.TrimSuffix(digits, `"`), 16, 63)
+		return int64(zxid), err
+	}
+	return strconv.ParseInt(string(z), 10, 64)
 }
 
 // condition has the keys of an exact check. A check has at most one of them, or a version.
@@ -36,7 +46,7 @@ func (c *condition) apply(op *sdk.Op, hasVersion bool) error {
 		return invalidAt(op.Path, onlyOne)
 	}
 	set := func(kind sdk.OpKind, key string, text Zxid) error {
-		zxid, err := strconv.ParseInt(string(text), 10, 64)
+		zxid, err := text.Parse()
 		if err != nil {
 			return invalid("%s must be a whole number", key)
 		}

@@ -47,9 +47,23 @@ type ChangedReply struct {
 	ACLs      int  `json:"acls,omitempty"`      // the number of changes of ACLs, which Nodes leaves out
 	Ephemeral bool `json:"ephemeral,omitempty"` // ephemeral nodes have changed too
 
+	Outside *OutsideChanges `json:"outside,omitempty"` // nil if there are none
+
 	Transactions []ChangedTransaction `json:"transactions,omitempty"` // the oldest first
 	More         bool                 `json:"more,omitempty"`         // the change log has earlier transactions of the subtree
 	Hidden       bool                 `json:"hidden,omitempty"`       // Transactions lacks changes that the client may not read
+}
+
+// OutsideChanges describes what the transactions of a subtree have done to persistent nodes elsewhere. Without the Until of
+// a request, it has only what may be the other half of a move: the deletes of transactions that have created nodes in the
+// subtree.
+type OutsideChanges struct {
+	Changes []NodeChange `json:"changes"`           // the first changes that the client may read
+	Omitted int          `json:"omitted,omitempty"` // the number of further readable changes
+	Hidden  bool         `json:"hidden,omitempty"`  // there are changes that the client may not read
+
+	// Root is the smallest subtree with all changes of a single transaction, if the client may search that subtree.
+	Root string `json:"root,omitempty"`
 }
 
 // ChangedTransaction describes the changes of a transaction in a subtree, without those of ephemeral nodes.
@@ -75,5 +89,6 @@ type ChangedNode struct {
 
 	Added   bool  `json:"added,omitempty"`   // it did not exist at the point
 	Version int32 `json:"version,omitempty"` // of its data at the point
+	Deleted bool  `json:"deleted,omitempty"` // its last change is a delete
 	Expired bool  `json:"expired,omitempty"` // the server has deleted it last, as with a lease, a time to live or a container
 }

@@ -11,18 +11,46 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 )
 
-const context = 3 // unchanged lines around a change
+const (
+	context     = 3       // unchanged lines around a change
+	maxAnchored = 200_000 // lines of both texts, above which the search for unique lines would take too much memory
+)
+
+// Cost estimates the bytes that [Unified] holds at one time, with its result.
+func Cost(old, next []byte) int {
+	lines, perLine := countLines(old)+countLines(next), 24
+	if lines <= maxAnchored {
+		perLine = 128
+	}
+	return 6*(len(old)+len(next)) + perLine*lines
+}
+
+func countLines(text []byte) int { return bytes.Count(text, []byte("\n")) + 1 }
+
+func splitLines(text []byte) []string {
+	return slices.AppendSeq(make([]string, 0, countLines(text)), strings.Lines(string(text)))
+}
 
 // Unified returns the differences in the unified format, or "" for equal texts.
 //
 // It takes the shorter result of two searches, neither of which has quadratic cost. The first aligns only unique lines.
-// Myers' search also aligns repeated lines, but gives up after about 100 added and deleted lines.
+// Myers' search also aligns repeated lines, but gives up after about 100 added and deleted lines. Very long texts get
+// only Myers' search.
 func Unified(oldName string, old []byte, newName string, next []byte) string {
 	if bytes.Equal(old, next) {
 		return ""
 	}
-	anchored := diff.Diff(oldName, old, newName, next)
-	a, b := slices.Collect(strings.Lines(string(old))), slices.Collect(strings.Lines(string(next)))
+	shortest := myers(oldName, old, newName, next)
+	if countLines(old)+countLines(next) <= maxAnchored {
+		if anchored := diff.Diff(oldName, old, newName, next); len(anchored) <= len(shortest) {
+			shortest = string(anchored)
+		}
+	}
+	return explainLineEnds(shortest)
+}
+
+func myers(oldName string, old []byte, newName string, next []byte) string {
+	a, b := splitLines(old), splitLines(next)
 	var out strings.Builder
 	fmt.Fprintf(&out, "diff %s %s\n--- %[1]s\n+++ %[2]s\n", oldName, newName)
 	for edits := lcs.DiffLines(a, b); len(edits) > 0; {
@@ -33,17 +61,16 @@ func Unified(oldName string, old []byte, newName string, next []byte) string {
 		writeHunk(&out, a, b, edits[:n])
 		edits = edits[n:]
 	}
-	if out.Len() < len(anchored) {
-		return out.String()
-	}
-	return string(anchored)
+	return out.String()
 }
 
 // writeHunk writes edits that lie close together. The library's own format miscounts the lines of the next hunk.
 func writeHunk(out *strings.Builder, a, b []string, edits []lcs.Diff) {
 	write := func(mark string, lines []string) {
 		for _, line := range lines {
-			out.WriteString(mark + line)
+			out.Grow(len(mark) + len(line)) // doubles the buffer, which copies less than a write does
+			out.WriteString(mark)
+			out.WriteString(line)
 			if !strings.HasSuffix(line, "\n") {
 				out.WriteString("\n\\ No newline at end of file\n")
 			}

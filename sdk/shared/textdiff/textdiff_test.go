@@ -3,6 +3,7 @@ package textdiff
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -24,6 +25,50 @@ func TestOnlyChangedLinesAreDeleted(t *testing.T) {
 		}
 		if got := strings.Count(compare(old, next), "\n-") - 1; got != c.want {
 			t.Errorf("with %d different lines, %d are deleted, want %d", c.values, got, c.want)
+		}
+	}
+}
+
+func TestCostCoversTheAllocations(t *testing.T) {
+	numbered := func(format string, count int) (text []byte) {
+		for i := range count {
+			text = fmt.Appendf(text, format, i)
+		}
+		return text
+	}
+	for name, texts := range map[string][2][]byte{
+		"deleted digits": {[]byte(strings.Repeat("0\n1\n", 250_000)), nil},
+		"other digits":   {[]byte(strings.Repeat("0\n1\n", 250_000)), []byte(strings.Repeat("2\r\n", 300_000))},
+		"short lines":    {numbered("%x\n", maxAnchored/2-1), numbered("-%x\n", maxAnchored/2-1)},
+		"long lines":     {numbered("%01000d\n", 1000), numbered("-%01000d\n", 1000)},
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		Unified("a", texts[0], "b", texts[1])
+		runtime.ReadMemStats(&after)
+		const withGarbage = 2
+		if got, cost := int(after.TotalAlloc-before.TotalAlloc), Cost(texts[0], texts[1]); got > withGarbage*cost {
+			t.Errorf("%s: the diff allocates %d bytes, and its cost is %d", name, got, cost)
+		}
+	}
+}
+
+func TestVeryLongTextHasAShortDiff(t *testing.T) {
+	column := strings.Repeat("0\n1\n", maxAnchored)
+	if got := compare([]string{"a\n", column, "b\n"}, []string{"c\n", column, "d\n"}); len(got) > 200 {
+		t.Errorf("the diff has %d bytes", len(got))
+	}
+}
+
+func TestConvertedLineEndsAreExplained(t *testing.T) {
+	for _, c := range []struct{ old, next, want string }{
+		{"a\nb\n", "a\r\nb\r\n", "@@ -1,2 +1,2 @@ line ends change from LF to CRLF\n-a\n-b\n+a\r\n+b\r\n"},
+		{"a\r\nb\r\n", "a\r\nb\n", "@@ -1,2 +1,2 @@ line ends change from CRLF to LF\n a\r\n-b\r\n+b\n"},
+		{"a\r\n", "b\r\n", "@@ -1,1 +1,1 @@\n-a\r\n+b\r\n"},
+		{"a", "a\r\n", "@@ -1,1 +1,1 @@\n-a\n\\ No newline at end of file\n+a\r\n"},
+	} {
+		if got := compare([]string{c.old}, []string{c.next}); got != "diff a b\n--- a\n+++ b\n"+c.want {
+			t.Errorf("%q to %q: %q", c.old, c.next, got)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func TestRequestsStayWithinTheMemory(t *testing.T) {
 	grove := program.Grove(t)
 	t.Run("small", func(t *testing.T) { // so that a refusal in another round is not a mistake of the test
 		r := newRound(t, grove, smallShape)
-		for _, request := range slices.Concat(large, repeated, deleting) {
+		for _, request := range slices.Concat(large, comparing, repeated, deleting) {
 			must(t, r.fill())
 			if err := request.send(r, t.Context(), 0); err != nil {
 				t.Errorf("%s: %v", request.name, err)
@@ -41,6 +41,9 @@ func TestRequestsStayWithinTheMemory(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			r := newRound(t, grove, drawShape(seed, roundLimit()))
 			t.Logf("%+v", r.shape)
+			for _, request := range comparing { // before the member is full
+				r.repeat(request, 1)
+			}
 			r.step("fill", r.fill)
 			t.Log(r.Nodes, "nodes fit")
 			for _, request := range deal(large, seed, len(large)) {

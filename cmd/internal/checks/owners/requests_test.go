@@ -37,7 +37,7 @@ var large = []request{
 	{"HTTP: copy", (*round).copyDir},
 	{"HTTP: transactions", reading("transactions?limit=100&path=")},
 	{"HTTP: dry run of a rollback", func(r *round, ctx context.Context, _ int) error {
-		return r.overHTTP(ctx, "POST", "revert", object{"path": r.path(top), "to": r.began, "dry_run": true})
+		return r.overHTTP(ctx, "POST", "revert", object{"path": r.path(top), "to": r.began, "split": true, "dry_run": true})
 	}},
 	{"etcd: transaction of puts", (*round).putKeys},
 	{"etcd: transaction of ranges", (*round).readRanges},
@@ -192,7 +192,7 @@ func (r *round) watchPast(context.Context, int) (err error) {
 }
 
 func (r *round) copyDir(ctx context.Context, _ int) error {
-	return r.overHTTP(ctx, "POST", "copy", object{"from": r.path(r.dir(0)), "to": r.path(top + "/copy"), "allow_new_readers": true})
+	return r.overHTTP(ctx, "POST", "copy", object{"from": r.path(r.dir(0)), "to": r.path(top + "/copy"), "allow_new_readers": true, "split": true})
 }
 
 func (r *round) deleteOverHTTP(ctx context.Context, _ int) error {

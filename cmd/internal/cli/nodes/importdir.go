@@ -96,7 +96,7 @@ func runImport(cmd *cobra.Command, env *cli.Env, hosts *hostWait, im *dirimport.
 		if im.Copy == nil || !im.Copy.Move {
 			undo = findUndo(ctx, cmd, env, c, im.Root, plan)
 		} else if plan.Applied > 0 {
-			undo = setUndo(cmd, env, plan, name, im.Root, im.Copy.From)
+			undo = findMoveBack(ctx, cmd, env, c, im.Copy.From, im.Root, plan)
 		}
 		printErr := printImport(env.Out, plan, im.DryRun, err == nil)
 		fmt.Fprint(env.Out.Stderr, undo)

@@ -37,6 +37,8 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 			"With --revert, undo what one transaction has done in the subtree, and keep the later changes of other nodes. The command\n" +
 			"refuses if one of the transaction's nodes has changed since. 'grove history --recursive PATH' lists the transactions.\n" +
 			"With --to as well, it also undoes the transactions between that point and ZXID.\n\n" +
+			"Without --partial, a revert refuses if the transaction has also changed nodes outside PATH, and a rollback refuses to\n" +
+			"delete nodes that may have been moved into PATH.\n\n" +
 			"If another client changes a node at the same time, the command fails and changes nothing. It refuses if a node now has\n" +
 			"readers that could not read the earlier data.",
 		Example: "  grove rollback /shop/config/db --to 3\n  grove rollback /shop/config --revert 0x68a72033c9c06\n" +
@@ -61,8 +63,8 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 				}
 				tree.point, err = parsePoint(args[0], to)
 				tree.point.Until = revert
-			case tree.write.DryRun || tree.write.Split || given("plan"):
-				err = errors.New("rollback: --dry-run, --plan and --split need --recursive or --revert")
+			case tree.write.DryRun || tree.write.Split || tree.partial || given("plan"):
+				err = errors.New("rollback: --dry-run, --partial, --plan and --split need --recursive or --revert")
 			case given("to"):
 				parsed, bad := strconv.ParseInt(to, 0, 32)
 				version, number = int32(parsed), -1
@@ -86,6 +88,7 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 	flags.BoolVarP(&recursive, "recursive", "r", false, "roll back the node and all nodes below it")
 	flags.BoolVar(&tree.write.DryRun, "dry-run", false, "for a subtree: print what would change, let the server validate it, and change nothing")
 	flags.BoolVar(&tree.write.Split, "split", false, "for a subtree: allow several transactions if the change is too large for one")
+	flags.BoolVar(&tree.partial, "partial", false, "for a subtree: undo only the part of a transaction that is in PATH")
 	flags.Int64Var(&tree.since, "if-unchanged-since", 0, "for a subtree: refuse if any of its nodes has changed after this `ZXID`")
 	cli.AddPlan(cmd, &tree.write.Reviewed)
 	cli.AddAllowNewReaders(cmd, &tree.allowNewReaders, "")

@@ -27,6 +27,7 @@ type subtreeRollback struct {
 	write dirimport.Import // the options of the write
 
 	allowNewReaders bool
+	partial         bool
 }
 
 // rollbackJSON holds a recursive rollback as --json prints it.
@@ -43,6 +44,9 @@ type rollbackJSON struct {
 func (s *subtreeRollback) run(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.Client) error {
 	gcpacer.FollowData()
 	r, err := rollback.Prepare(ctx, c, s.point)
+	if err == nil {
+		err = s.checkWhole(env.Out, r)
+	}
 	if err == nil {
 		err = r.Refusal(s.allowNewReaders, protection.AllowFlag)
 	}
@@ -67,6 +71,19 @@ func (s *subtreeRollback) run(ctx context.Context, cmd *cobra.Command, env *cli.
 	return cmp.Or(explainWrite("rollback "+s.point.Path, plan, s.write.DryRun, err), printErr)
 }
 
+// checkWhole lists the changes that the rollback would leave out, and fails unless --partial accepts that.
+func (s *subtreeRollback) checkWhole(out *cli.Output, r *rollback.Rollback) error {
+	err := r.CheckWhole(s.partial)
+	if err == nil {
+		return nil
+	}
+	var lines []string
+	for _, change := range r.LeftOut.Changes {
+		lines = append(lines, fmt.Sprintf("left out: %s %s", change.Kind, change.Path))
+	}
+	return cmp.Or(out.PrintList(lines, map[string]any{"leftOut": r.LeftOut}), err)
+}
+
 // maxAuthors limits the later changes for which a refused rollback looks up who has made them.
 const maxAuthors = 100
 
@@ -74,11 +91,11 @@ const maxAuthors = 100
 func (s *subtreeRollback) refuseLaterChanges(ctx context.Context, out *cli.Output, c *client.Client, r *rollback.Rollback) error {
 	later, err := r.ChangedSince(ctx, s.since)
 	if err != nil {
-		return fmt.Errorf("cannot confirm that the subtree is unchanged since zxid %d: %w", s.since, err)
+		return fmt.Errorf("cannot confirm that the subtree is unchanged since zxid %#x: %w", s.since, err)
 	} else if len(later) == 0 {
 		return nil
 	}
-	return cmp.Or(printLaterChanges(ctx, out, c, later), fmt.Errorf("the subtree has changed since zxid %d; "+
+	return cmp.Or(printLaterChanges(ctx, out, c, later), fmt.Errorf("the subtree has changed since zxid %#x; "+
 		"undo the later changes first, or leave out --if-unchanged-since to revert them too", s.since))
 }
 

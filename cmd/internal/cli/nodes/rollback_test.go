@@ -65,7 +65,7 @@ func TestRollbackUndoesAnImportAndItself(t *testing.T) {
 		c.nodes(bad...)
 
 		c.run(first, 1, "have changed since that transaction")
-		again = c.undoOf("rollback /c --recursive --to " + first[strings.Index(first, "0x"):]) // that import has created the root
+		again = c.undoOf("rollback /c --recursive --to " + first[strings.LastIndex(first, "0x"):]) // that import has created the root
 		c.nodes("/c", "absent")
 		c.run(again, 0, "reverted")
 		c.nodes(bad...)

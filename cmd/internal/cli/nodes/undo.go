@@ -18,6 +18,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/rollback"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/history"
 )
@@ -42,20 +43,58 @@ func findUndo(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.C
 		r, err = rollback.Prepare(ctx, c, core.ChangedRequest{Path: root, After: first - 1, Until: last})
 	}
 	if err == nil {
-		err = cmp.Or(refuseOthersChanges(plan, r), r.Refusal(false, protection.AllowFlag))
+		err = cmp.Or(refuseOthersChanges(plan, r), r.CheckWhole(false), r.Refusal(false, protection.AllowFlag))
 	}
 	if err == nil {
 		split, err = r.NeedsSplit(ctx)
 	}
 	if err != nil {
-		return fmt.Sprintf("note: no command to undo this change: %s\n", cli.EscapeLine(env.Out.Stderr, err.Error()))
+		return noUndo(env, err)
 	}
-	// The first zxid is decimal, because scripts take all from 0x on for the value of --to.
-	words := []string{"rollback", root, "--recursive", "--revert", fmt.Sprint(last), "--to", formatZxid(r.To)}
+	words := []string{"rollback", root, "--recursive", "--revert", formatZxid(last), "--to", formatZxid(r.To)}
 	if split {
 		words = append(words, "--split")
 	}
 	return setUndo(cmd, env, plan, words...)
+}
+
+// findMoveBack is findUndo for a move. A dry run of the opposite move shows which flags that move needs.
+func findMoveBack(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.Client, from, to string, plan *dirimport.Plan) string {
+	words := []string{"mv", to, from}
+	try := func(allowNewReaders bool) error {
+		back := &dirimport.Import{Client: c, Root: from, DryRun: true, NoDiffs: true}
+		back.Copy = &dirimport.Copy{From: to, Recursive: true, Move: true, Parents: true, AllowNewReaders: allowNewReaders}
+		_, err := back.Run(ctx)
+		return err
+	}
+	err := try(false)
+	if err != nil {
+		err = try(true)
+		words = append(words, protection.AllowFlag)
+	}
+	if err != nil {
+		return noUndo(env, err)
+	}
+	if hasTransientParent(ctx, c, from) {
+		words = append(words, "--parents")
+	}
+	return setUndo(cmd, env, plan, words...)
+}
+
+// hasTransientParent reports whether the parent of a path is missing, or disappears when it has no children.
+func hasTransientParent(ctx context.Context, c *client.Client, path string) bool {
+	parent, _ := sdk.SplitPath(path)
+	cluster, err := dirimport.Open(ctx, c, nil)
+	if err != nil || parent == "" {
+		return false
+	}
+	live, err := cluster.Get(ctx, parent)
+	return err == nil && (live == nil || live.Container || live.TTL > 0)
+}
+
+// noUndo returns the line for standard error that says why no command undoes a change.
+func noUndo(env *cli.Env, cause error) string {
+	return fmt.Sprintf("note: no command to undo this change: %s\n", cli.EscapeLine(env.Out.Stderr, cause.Error()))
 }
 
 // zxidOf returns the zxid of the transaction in which this session has applied a change.

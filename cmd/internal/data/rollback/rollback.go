@@ -22,7 +22,9 @@ type Rollback struct {
 	Targets []dirimport.Target // parents first
 	Spared  []string           // ephemeral nodes, which stay with their parents
 
-	protection.Readers // has all warnings; the caller asks for its Refusal before Write
+	LeftOut *core.OutsideChanges // the parts of transactions that the rollback does not undo, or nil
+
+	protection.Readers // has all warnings; the caller asks for its Refusal, and calls CheckWhole, before Write
 
 	client  dirimport.Session
 	cluster *subtree.Cluster
@@ -70,6 +72,7 @@ func Prepare(ctx context.Context, c dirimport.Session, point core.ChangedRequest
 	if err := r.choose(ctx, nodes); err != nil {
 		return nil, err
 	}
+	r.noteLeftOut(changed.Outside)
 	if changed.ACLs > 0 {
 		r.warn("a rollback does not undo changes of ACLs, and the subtree has had %d", changed.ACLs)
 	}

@@ -114,27 +114,3 @@ func Transactions(ctx context.Context, c dirimport.Session, root string, until i
 	}
 	return reply, nil
 }
-
-// Show returns what a transaction has done to the persistent nodes of a subtree, with a diff for each node.
-func Show(ctx context.Context, c dirimport.Session, root string, zxid int64) ([]dirimport.Change, error) {
-	defer timeout.Pause(ctx)()
-	if _, err := dirimport.Open(ctx, c, nil); err != nil {
-		return nil, err
-	}
-	changed, err := askChanged(ctx, c, core.ChangedRequest{Path: root, After: zxid - 1, Until: zxid})
-	if err != nil {
-		return nil, err
-	}
-	return subtree.Parallel(ctx, changed.Nodes, func(ctx context.Context, changed core.ChangedNode) (dirimport.Change, error) {
-		n := &node{ChangedNode: changed}
-		err := n.readHistory(ctx, c, zxid)
-		shown, first, second, before, after := dirimport.Change{Do: "set", Path: n.Path}, n.Path, n.Path, n.old.Data, n.left.Data
-		if n.Added {
-			shown.Do, first, before = "create", "/dev/null", after[:0]
-		} else if !n.left.HasData() {
-			shown.Do, second, after = "delete", "/dev/null", before[:0]
-		}
-		shown.Diff = dirimport.Diff(first, before, second, after)
-		return shown, err
-	})
-}

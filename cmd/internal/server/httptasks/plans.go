@@ -33,17 +33,32 @@ func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, option
 
 // Revert implements http.Subtrees.
 func (Subtrees) Revert(ctx context.Context, c http.Caller, wanted *http.Reverting) (*http.Plan, error) {
-	point := core.ChangedRequest{Path: wanted.Path, After: cmp.Or(wanted.To, wanted.Zxid-1), Until: wanted.Zxid}
+	point := core.ChangedRequest{Path: wanted.Path, After: int64(cmp.Or(wanted.To, wanted.Zxid-1)), Until: int64(wanted.Zxid)}
 	r, err := rollback.Prepare(ctx, &session{caller: c}, point)
-	if err == nil {
-		err = r.Refusal(wanted.AllowNewReaders, protection.AllowFlag)
-	}
 	if err != nil {
+		return answer(nil, wanted.DryRun, err)
+	}
+	partial := r.CheckWhole(wanted.Partial)
+	if partial != nil && !wanted.DryRun {
+		return answer(nil, false, partial)
+	}
+	if err := r.Refusal(wanted.AllowNewReaders, protection.AllowFlag); err != nil {
 		return answer(nil, wanted.DryRun, err)
 	}
 	plan, err := r.Write(ctx, newImport(wanted.PlanOptions))
 	plan.Notices = slices.Concat(r.Exposed, r.Warnings)
-	return answer(plan, wanted.DryRun, err)
+	shown, err := answer(plan, wanted.DryRun, err)
+	if err != nil || r.LeftOut == nil {
+		return shown, err
+	}
+	if partial != nil {
+		shown.Problem = reworded{partial}.Error()
+	}
+	shown.LeftOut = &http.LeftOut{Changes: []http.NodeChange{}, Omitted: r.LeftOut.Omitted, Hidden: r.LeftOut.Hidden, Root: r.LeftOut.Root}
+	for _, change := range r.LeftOut.Changes {
+		shown.LeftOut.Changes = append(shown.LeftOut.Changes, http.NodeChange(change))
+	}
+	return shown, nil
 }
 
 // Transactions implements http.Subtrees.
@@ -60,21 +75,6 @@ func (Subtrees) Transactions(ctx context.Context, c http.Caller, path string, un
 	return listed, explain(err)
 }
 
-// Transaction implements http.Subtrees.
-func (Subtrees) Transaction(ctx context.Context, c http.Caller, path string, zxid int64) ([]http.Step, error) {
-	changes, err := rollback.Show(ctx, &session{caller: c}, path, zxid)
-	steps, room := make([]http.Step, len(changes)), maxCompared
-	for i, change := range changes {
-		steps[i] = http.Step{Do: change.Do, Path: change.Path}
-		if len(change.Diff) > room {
-			steps[i].Note = "the diff is too large; 'grove diff --transaction' prints it"
-		} else {
-			steps[i].Diff, room = change.Diff, room-len(change.Diff)
-		}
-	}
-	return steps, explain(err)
-}
-
 // newImport returns the options with which a task writes. The operations of the largest file have about twice its size.
 func newImport(options http.PlanOptions) *dirimport.Import {
 	im := &dirimport.Import{DryRun: options.DryRun, Split: options.Split, NoDiffs: true, MaxBytes: 2 * http.MaxFile}
@@ -86,7 +86,8 @@ func newImport(options http.PlanOptions) *dirimport.Import {
 
 // inOptions replaces the flags in a message with the options of the API.
 var inOptions = strings.NewReplacer(protection.AllowFlag, "the option allow_new_readers", "--delete", "the option delete",
-	"; --parents creates the missing parents", "", "--split allows", "the option split allows")
+	"; --parents creates the missing parents", "", "--split allows", "the option split allows",
+	rollback.PartialFlag, "the option partial")
 
 // answer converts the outcome of a plan. A dry run answers with the plan even if the server would refuse it.
 func answer(plan *dirimport.Plan, dryRun bool, err error) (*http.Plan, error) {

@@ -26,6 +26,8 @@ type caller struct {
 
 func (caller) Credentials() []client.Credential { return nil }
 
+func (caller) Reserve(context.Context, int) error { return nil }
+
 func (c caller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 	if op.Kind != sdk.OpReconfig {
 		return c.Client.Do(ctx, op)
@@ -266,8 +268,8 @@ func TestRevertOfAListedTransaction(t *testing.T) {
 		if err != nil || !listed.More || fmt.Sprint(listed.Transactions[0].Changes) != "[{changed /prod/db} {deleted /prod/gone}]" {
 			t.Fatalf("%+v, %v", listed, err)
 		}
-		wanted := &http.Reverting{Path: "/prod", Zxid: listed.Transactions[0].Zxid, PlanOptions: dryRun.PlanOptions}
-		if steps, err := (Subtrees{}).Transaction(ctx, c, "/prod", wanted.Zxid); err != nil || !strings.Contains(steps[0].Diff, "+bad") {
+		wanted := &http.Reverting{Path: "/prod", Zxid: http.Zxid(listed.Transactions[0].Zxid), PlanOptions: dryRun.PlanOptions}
+		if steps, err := (Subtrees{}).Transaction(ctx, c, "/prod", int64(wanted.Zxid)); err != nil || !strings.Contains(steps[0].Diff, "+bad") {
 			t.Errorf("%+v, %v", steps, err)
 		}
 		plan, err := Subtrees{}.Revert(ctx, c, wanted)
