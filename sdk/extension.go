@@ -66,6 +66,11 @@ const (
 	// plus TTL by the member's clock; so an election moves Mtime too. Two hints may save work: a negative Limit says that the
 	// paths are not needed, and the Version AnyVersion that Mtime is not.
 	OpGetLease OpKind = 1012
+
+	// OpRecordImport stores Data with the history of the node at Path, in place of the earlier record, and changes no other
+	// node. 'grove import' notes there what it has accepted. It needs the permission to write the node, and feature level 9.
+	// It stores nothing if the subtree has no history. Above MaxImportRecord it fails with CodeTooLarge.
+	OpRecordImport OpKind = 1019
 )
 
 // IsExtension reports whether only Grove has the operation.
@@ -94,6 +99,7 @@ const (
 	MaxPutParents       = 256           // that one put creates
 	MaxPage             = 1000          // children in a page
 	MaxPageBytes        = 1 << 20       // of their paths and data; the child that passes it is the last
+	MaxImportRecord     = 8 << 10       // bytes of the record of an import
 	MaxLeases           = 200_000       // in a cluster
 	MaxLeaseNodes       = 65_536        // attached to one lease
 	MinLeaseTTL         = 1000          // in milliseconds

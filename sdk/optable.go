@@ -132,6 +132,10 @@ var operations = [...]OpInfo{
 	{kind: OpSetRevision, Name: "setRevision", InMulti: true, Level: 3, Modifies: true, Subtree: true, Grows: true,
 		Audit: "setRevision", Perm: PermAdmin, Request: pathRevision},
 
+	// The write of the history.
+	{kind: OpRecordImport, Name: "recordImport", Writes: true, Level: 9, Modifies: true, Subtree: true, Grows: true,
+		Audit: "recordImport", Perm: PermWrite, Request: requestFields{Path: true, Data: true}},
+
 	// The checks of a multi.
 	{kind: OpCheck, Name: "check", InMulti: true, Audit: "check", Perm: PermRead, Request: pathVersion},
 	{kind: OpCheckZxid, Name: "checkZxid", InMulti: true, Level: 3, Audit: "checkZxid", Perm: PermRead, Request: pathZxid},

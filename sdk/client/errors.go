@@ -38,7 +38,7 @@ var words = map[sdk.OpKind]string{
 	sdk.OpPut: "put", sdk.OpDeleteTree: "delete", sdk.OpListChildren: "list", sdk.OpCheckZxid: "check", sdk.OpCheckAbsent: "check",
 	sdk.OpCheckBelow: "check", sdk.OpGrantLease: "grant lease", sdk.OpRenewLease: "renew lease", sdk.OpRevokeLease: "revoke lease",
 	sdk.OpGetLease: "get lease", sdk.OpCountRevisions: "count the revisions of", sdk.OpCheckRevision: "check",
-	sdk.OpSetRevision: "set the revision of", sdk.OpSetLeaseEnd: "set the end of lease",
+	sdk.OpSetRevision: "set the revision of", sdk.OpSetLeaseEnd: "set the end of lease", sdk.OpRecordImport: "record the import to",
 }
 
 // failure says what was being done, and to which node.

@@ -40,6 +40,8 @@ func (c *Client) send(ctx context.Context, conn *conn, op *sdk.Op, watch watcher
 			return nil, err
 		case !known && note.Message != "":
 			return nil, errNoMessages
+		case !known && op.Kind == sdk.OpRecordImport: // that server would close the connection
+			return nil, sdk.CodeUnimplemented
 		case !known:
 			note = nil
 		}

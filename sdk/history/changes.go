@@ -57,7 +57,7 @@ func Changes(ctx context.Context, c Client, path string) ([]Change, error) {
 	parent := changesPath(path)
 	listed, err := c.Do(ctx, sdk.Op{Kind: sdk.OpGetChildren2, Path: parent})
 	switch {
-	case errors.Is(err, sdk.CodeNoNode):
+	case errors.Is(err, sdk.CodeNoNode), err == nil && len(listed.Children) == 0 && listed.Stat.DataLength > 0: // only a record of an import
 		return nil, fmt.Errorf("history %s: %w", path, whyNoHistory(ctx, c, path))
 	case errors.Is(err, sdk.CodeNoAuth):
 		return nil, fmt.Errorf("history %s: %w", path, sdk.CodeNoAuth)

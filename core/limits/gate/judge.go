@@ -23,6 +23,7 @@ import (
 // refusal.
 var checks = [...]func(*Session, []sdk.Identity, *sdk.Op) *sdk.Rejection{
 	(*Session).checkReadOnly,
+	(*Session).checkLevel,
 	(*Session).checkSize,
 	(*Session).checkKeyReads,
 	(*Session).checkLarge,

@@ -141,6 +141,8 @@ const (
 
 // The features of level 9.
 const (
+	ImportRecords Feature = 9 // the history keeps a record of the last import to a path
+
 	Subscriptions Feature = 9 // the replicated state has durable subscriptions, and the log has records that change them
 
 	Declarations Feature = 9 // every member gives a module what it declares, so its rule can leave out reads and kinds

@@ -76,6 +76,7 @@ func (m *Machine) adoptLevel() {
 	m.history.TrimsAged = m.Level.Has(feature.QuietAging)
 	m.history.KeepsACLs = m.Level.Has(feature.DeletedACLs)
 	m.history.KeepsKinds = m.Level.Has(feature.DeletedKinds)
+	m.history.KeepsImports = m.Level.Has(feature.ImportRecords)
 	m.adoptOwners()
 	accounts.SetLevel(m.Accounts, m.Level)
 	accounts.GuessFloors(m.Accounts, m.Tree, m.Level.Has(feature.TeamKeys))

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/grove-coordination/grove/core/admit/footprint"
 	"github.com/grove-coordination/grove/core/state/feature"
+	"github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -111,6 +112,9 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 	}
 	if t.Op.Kind == sdk.OpRevokeLease && code == sdk.OK {
 		_ = m.server.Notify(Notice{Kind: LeaseRevoked, Record: t, Effects: effects})
+	}
+	if t.Op.Kind == sdk.OpRecordImport && code == sdk.OK {
+		m.tellClients(history.RecordImport(&m.history, m.Tree, m.stamp(), t.Op.Path, t.Op.Data))
 	}
 	if t.Op.Kind == sdk.OpKeys && code == sdk.OK {
 		_ = m.server.Notify(Notice{Kind: KeysWritten, Record: t, Effects: effects})

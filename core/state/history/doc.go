@@ -38,6 +38,12 @@
 // oldest entry of the owner that has the most. An owner also has a limit for its entries under all policies, and a
 // transaction deletes as many of the owner's oldest as that needs.
 //
+// # Records of imports
+//
+// From feature level 9 on, the data of /grove/history/of/NAME is the record of the last import to that path; see
+// sdk.OpRecordImport. The bounds of a policy do not apply to it. It stays while a policy covers a part of the subtree, and
+// the path has a node or an entry. An owner has at most 2000 records, and a new record replaces the oldest.
+//
 // # Permissions
 //
 // A client that may not read a node may not read its history. An entry may be read by the identities that could read the

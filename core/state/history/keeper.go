@@ -42,6 +42,9 @@ type Keeper struct {
 	// KeepsKinds adds the attributes of a node to the entry of its delete, from feature level 8 on.
 	KeepsKinds bool
 
+	// KeepsImports lets a path have the record of an import, from feature level 9 on. Call Load after changing it.
+	KeepsImports bool
+
 	// TrimsAged lets Trim delete the entries that are too old, from feature level 6 on.
 	TrimsAged bool
 
@@ -57,6 +60,7 @@ type Keeper struct {
 	policies map[string]*ledger // by the path they are for
 	orphans  ledger             // entries that no policy is for any more; it keeps nothing
 	accounts accountTable       // empty without Owners
+	imports  importIndex        // empty without KeepsImports
 	text     []byte             // of the entry written last, to be written over
 }
 
@@ -66,6 +70,7 @@ const maxKeptText = 4 << 20
 // Load makes the keeper that of this tree, whose history it may not have written. It takes as long as there are entries.
 func (k *Keeper) Load(t Tree) {
 	k.policies, k.orphans, k.text = nil, ledger{}, nil
+	k.imports = nil
 	k.accounts = accountTable{byOwner: map[string]*account{}, weights: map[string]int64{}}
 	for _, name := range t.Children(PoliciesRoot) {
 		if path, policy, ok := parsePolicyNode(t, name); ok {
@@ -75,6 +80,7 @@ func (k *Keeper) Load(t Tree) {
 	for _, name := range t.Children(EntriesRoot) {
 		k.loadEntries(t, name)
 		k.loadWeight(t, EntriesRoot+"/"+name)
+		k.indexImport(t, name)
 	}
 	k.orphans.sort(t, 0)
 	for _, l := range k.policies { // each for itself: their order does not matter

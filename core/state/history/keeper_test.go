@@ -31,7 +31,7 @@ func (r *replica) reload(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	*r = replica{tree: loaded, keeper: Keeper{CountsNames: r.keeper.CountsNames, Owners: r.keeper.Owners}}
+	*r = replica{tree: loaded, keeper: Keeper{CountsNames: r.keeper.CountsNames, Owners: r.keeper.Owners, KeepsImports: r.keeper.KeepsImports}}
 	r.keeper.Load(loaded)
 }
 

@@ -21,6 +21,7 @@ func (r *recording) heed(effects []tree.Effect) {
 			r.govern(r.tree, name)
 		}
 	}
+	r.heedImports(effects)
 }
 
 // evict removes what a client has created among the entries, children first: if it stood there it could be taken for

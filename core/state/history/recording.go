@@ -2,6 +2,7 @@ package history
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/core/auth/public"
 	"github.com/grove-coordination/grove/core/state/tree"
@@ -64,6 +65,7 @@ func (r *recording) enter(effects []tree.Effect) {
 		}
 		l := r.ledger(e.Path)
 		if l == &r.orphans {
+			r.dropUnusedImport(e.Path)
 			continue
 		}
 		own := *e // affords reads the effects too, which overwrites a condensed one
@@ -71,6 +73,7 @@ func (r *recording) enter(effects []tree.Effect) {
 			r.note(l, &own)
 		} else {
 			r.forget(l, own.Path)
+			r.dropUnusedImport(own.Path)
 		}
 	}
 }
@@ -121,9 +124,9 @@ func (r *recording) shorten(l *ledger, above string) {
 }
 
 // prepare makes the node above the entries, or, when the readers are others than the last time, takes the entries from
-// those who are not among them any more. It reports whether it made it.
+// those who are not among them any more. It reports whether the history of the node begins now.
 func (r *recording) prepare(l *ledger, above string, may []sdk.ACL) bool {
-	_, acl, _, ok := r.tree.Get(above)
+	_, acl, stat, ok := r.tree.Get(above)
 	switch {
 	case !ok:
 		op := sdk.Op{Kind: sdk.OpCreate, Path: above, ACL: may}
@@ -140,7 +143,7 @@ func (r *recording) prepare(l *ledger, above string, may []sdk.ACL) bool {
 		}
 		r.restrict(above, may)
 	}
-	return !ok
+	return !ok || r.KeepsImports && stat.NumChildren == 0
 }
 
 // create makes a node. Lists that a node may not be given, which come from trees of other servers, are replaced by one that
@@ -186,12 +189,18 @@ func (r *recording) trim() {
 	r.trimAccounts()
 }
 
-// remove deletes an entry, and the node above it with the last one.
+// remove deletes an entry. The last entry takes the node above it along, unless that has the record of an import.
 func (r *recording) remove(l *ledger, path string) {
 	r.charge(l, path, -1, -r.sizeAt(r.tree, path))
 	r.write(sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
 	above, _ := sdk.SplitPath(path)
-	if stat, ok := r.tree.Stat(above); ok && stat.NumChildren == 0 {
+	stat, ok := r.tree.Stat(above)
+	if !ok || stat.NumChildren > 0 {
+		return
+	}
+	if subject, _ := Path(strings.TrimPrefix(above, EntriesRoot+"/")); r.hasImport(subject) {
+		r.dropUnusedImport(subject)
+	} else {
 		r.write(sdk.Op{Kind: sdk.OpDelete, Path: above, Version: sdk.AnyVersion})
 	}
 }

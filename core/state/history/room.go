@@ -63,7 +63,7 @@ func (r *recording) affords(l *grown, e *tree.Effect) bool {
 	}
 	above := EntriesPath(e.Path)
 	cost := r.room.head + r.size(above, nil, e.ACL)
-	if _, has := r.tree.Stat(above); !has && l.Keep > 1 {
+	if stat, has := r.tree.Stat(above); (!has || r.KeepsImports && stat.NumChildren == 0) && l.Keep > 1 {
 		cost = 2*cost + int64(len(e.Before.Data))
 	}
 	cost += int64(len(r.deletedKeys(e)))

@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -125,8 +126,11 @@ func (s *story) check(t *testing.T) {
 }
 
 func equal(t *tree.Tree, k *Keeper) error {
-	fresh := Keeper{CountsNames: k.CountsNames, Owners: k.Owners}
+	fresh := Keeper{CountsNames: k.CountsNames, Owners: k.Owners, KeepsImports: k.KeepsImports}
 	fresh.Load(t)
+	if !maps.EqualFunc(k.imports, fresh.imports, maps.Equal) {
+		return fmt.Errorf("the imports are %v, and in the tree %v", k.imports, fresh.imports)
+	}
 	if len(fresh.policies) != len(k.policies) {
 		return fmt.Errorf("%d policies, and %d in the tree", len(k.policies), len(fresh.policies))
 	}

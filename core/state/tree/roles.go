@@ -75,7 +75,7 @@ func (w *write) hidden(op *sdk.Op) bool {
 // reachesClosed reports whether an operation on a whole subtree includes a space in which the client may not do that.
 func reachesClosed(roles Roles, who []sdk.Identity, op *sdk.Op) bool {
 	switch op.Kind {
-	case sdk.OpDeleteTree, sdk.OpRemoveRecursive, sdk.OpCheckBelow, sdk.OpCountRevisions, sdk.OpSetRevision:
+	case sdk.OpDeleteTree, sdk.OpRemoveRecursive, sdk.OpCheckBelow, sdk.OpCountRevisions, sdk.OpSetRevision, sdk.OpRecordImport:
 		return len(roles.Closed(who, op.Path, op.Kind.Info().Perm)) > 0
 	}
 	return false

@@ -105,6 +105,15 @@ func (w *write) target(path string, perm sdk.Perm) (number, sdk.Code) {
 	return at, sdk.OK
 }
 
+// checkImportRecord decides whether the writer may record an import. The history stores the record.
+func (w *write) checkImportRecord(op *sdk.Op) sdk.Code {
+	_, code := w.target(op.Path, sdk.PermWrite)
+	if code == sdk.OK && len(op.Data) > sdk.MaxImportRecord {
+		return sdk.CodeTooLarge
+	}
+	return code
+}
+
 // raiseSequence raises the counter of a node, as if children had been created and deleted. It moves no stamp, and fires no
 // watch. The counter never goes down, because a number that was given out may be a fencing token.
 func (w *write) raiseSequence(op *sdk.Op) sdk.Code {

@@ -103,6 +103,8 @@ func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, w.setRevision(op)
 	case sdk.OpCountRevisions:
 		return sdk.Result{}, w.countRevisions(op)
+	case sdk.OpRecordImport:
+		return sdk.Result{}, w.checkImportRecord(op)
 	case sdk.OpGrantLease:
 		return w.grantLease(op)
 	case sdk.OpRenewLease, sdk.OpRevokeLease:

@@ -65,6 +65,7 @@ const (
 	OpKind_OP_SET_REVISION            OpKind = 1015 // path, revisions; only in a multi
 	OpKind_OP_KEYS                    OpKind = 1016 // path (the root of a counted subtree), keys -> keys
 	OpKind_OP_SET_LEASE_END           OpKind = 1017 // lease, ttl (the time that it has left) -> attributes
+	OpKind_OP_RECORD_IMPORT           OpKind = 1019 // path, data; stores the record of an import with the history
 	OpKind_OP_CREATE                  OpKind = 1    // path, data, acl (not empty), mode -> path
 	OpKind_OP_DELETE                  OpKind = 2    // path, version
 	OpKind_OP_EXISTS                  OpKind = 3    // path, watch -> stat
@@ -118,6 +119,7 @@ var (
 		1015: "OP_SET_REVISION",
 		1016: "OP_KEYS",
 		1017: "OP_SET_LEASE_END",
+		1019: "OP_RECORD_IMPORT",
 		1:    "OP_CREATE",
 		2:    "OP_DELETE",
 		3:    "OP_EXISTS",
@@ -168,6 +170,7 @@ var (
 		"OP_SET_REVISION":            1015,
 		"OP_KEYS":                    1016,
 		"OP_SET_LEASE_END":           1017,
+		"OP_RECORD_IMPORT":           1019,
 		"OP_CREATE":                  1,
 		"OP_DELETE":                  2,
 		"OP_EXISTS":                  3,
@@ -8521,7 +8524,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x18\n" +
 	"\aclients\x18\x03 \x01(\tR\aclients\x12\x1a\n" +
-	"\bobserver\x18\x04 \x01(\bR\bobserver*\xa6\a\n" +
+	"\bobserver\x18\x04 \x01(\bR\bobserver*\xbd\a\n" +
 	"\x06OpKind\x12\v\n" +
 	"\aOP_NONE\x10\x00\x12\x10\n" +
 	"\vOP_GET_NODE\x10\xe9\a\x12\x16\n" +
@@ -8540,7 +8543,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\x11OP_CHECK_REVISION\x10\xf6\a\x12\x14\n" +
 	"\x0fOP_SET_REVISION\x10\xf7\a\x12\f\n" +
 	"\aOP_KEYS\x10\xf8\a\x12\x15\n" +
-	"\x10OP_SET_LEASE_END\x10\xf9\a\x12\r\n" +
+	"\x10OP_SET_LEASE_END\x10\xf9\a\x12\x15\n" +
+	"\x10OP_RECORD_IMPORT\x10\xfb\a\x12\r\n" +
 	"\tOP_CREATE\x10\x01\x12\r\n" +
 	"\tOP_DELETE\x10\x02\x12\r\n" +
 	"\tOP_EXISTS\x10\x03\x12\x0f\n" +

@@ -80,5 +80,5 @@ var opNames = map[sdk.OpKind]string{
 	sdk.OpRenewLease: "RENL", sdk.OpRevokeLease: "REVL", sdk.OpGetLease: "GETL", sdk.OpCountRevisions: "CNTR",
 	sdk.OpFilteredList: "GETC", sdk.OpListWithData: "GETC", sdk.OpListRecursive: "GETC", sdk.OpKeeperMultiRead: "MLTR",
 	sdk.OpCreateIfNotExists: "CREA", sdk.OpTryRemove: "DELE", sdk.OpRemoveRecursive: "DELT",
-	sdk.OpCheckNotExists: "CHEC", sdk.OpCheckStat: "CHEC", sdk.OpSetLeaseEnd: "SETL",
+	sdk.OpCheckNotExists: "CHEC", sdk.OpCheckStat: "CHEC", sdk.OpSetLeaseEnd: "SETL", sdk.OpRecordImport: "RECI",
 }

@@ -53,7 +53,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 			if len(args) == 2 {
 				return importDir(cmd, env, hosts, args[0], exclude, hostModes, &dirimport.Import{
 					Root: args[1], Delete: prune, Split: split, SkipRefused: skipRefused, DryRun: dryRun || namesOnly, NamesOnly: namesOnly,
-					Reviewed: reviewed,
+					Reviewed: reviewed, Overwrite: overwrite,
 				})
 			}
 			file, err := parseInput(cmd.Context(), env, args[0], maxImportFile, "the file is longer than 1 GiB; export and import its subtrees one by one",
@@ -79,7 +79,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "for FILE: replace the data of nodes that exist")
+	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "undo changes made by hand; for FILE, replace the data of all nodes that exist")
 	cmd.Flags().StringVar(&aclText, "acl", "", "for FILE: give this `ACL` to new nodes that have none in the file; default: that of their parent")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print what would change, let the server validate it, and change nothing")
 	cmd.Flags().BoolVar(&namesOnly, "names-only", false, "for DIR: a dry run that prints no content and no reasons of rules")

@@ -25,6 +25,9 @@ written. --dry-run prints a diff, and exits with status 1 if a rule would refuse
 nodes, and files that are not world-readable here or by --host-mode. A dry run also prints the ID of its plan. With
 --plan ID, the command writes exactly that plan, or nothing.
 
+Under a history, the command writes nothing if it would undo a change that somebody has made by hand since an earlier
+import. It names the change, and so does a dry run. Make that change in the files too, or undo it with --overwrite.
+
 Nodes have no mode, and 'grove watch' writes files that every user may read unless it has --mode. So the command refuses
 private files, and warns of executable files, until --host-mode names their mode on the hosts. That flag changes no host.`
 
@@ -32,7 +35,7 @@ private files, and warns of executable files, until --host-mode names their mode
 func checkImportForm(cmd *cobra.Command, args []string) error {
 	form, flags := "DIR PATH", []string{"delete", "split", "exclude", "host-mode", "names-only", "wait-for", "wait-timeout", "min-hosts", "or-later"}
 	if len(args) == 2 {
-		form, flags = "FILE", []string{"overwrite", "acl", "allow-new-readers"}
+		form, flags = "FILE", []string{"acl", "allow-new-readers"}
 	}
 	if cmd.Flags().Changed("plan") && cmd.Flags().Changed("skip-refused") {
 		return errors.New("import: --plan writes a whole plan or nothing, so it cannot be used with --skip-refused")
@@ -88,10 +91,6 @@ func runImport(cmd *cobra.Command, env *cli.Env, hosts *hostWait, im *dirimport.
 		if isUnreviewed(err) {
 			return refuseUnreviewed(env.Out, name, plan, err)
 		}
-		written := plan.Zxid
-		if plan.Applied > 0 {
-			written = c.LastZxid()
-		}
 		undo := ""
 		if im.Copy == nil || !im.Copy.Move {
 			undo = findUndo(ctx, cmd, env, c, im.Root, plan)
@@ -104,7 +103,7 @@ func runImport(cmd *cobra.Command, env *cli.Env, hosts *hostWait, im *dirimport.
 			fmt.Fprintln(env.Out.Stderr, cli.SkipRefusedHint)
 		}
 		if err == nil && !im.DryRun {
-			if err := hosts.finish(ctx, written); err != nil {
+			if err := hosts.finish(ctx, plan.Zxid); err != nil {
 				return fmt.Errorf("%s: the change is written, but %w", name, err)
 			}
 		}
@@ -171,6 +170,13 @@ func printImport(out *cli.Output, plan *dirimport.Plan, dryRun, succeeded bool) 
 		}
 		if c.Filled {
 			out.Notef("warning: %s: a rule has added defaults, so the node differs and each import writes it again", c.Name())
+		}
+	}
+	for _, c := range plan.Conflicts {
+		if c.Overwrite {
+			lines = append(lines, "overwrite: "+c.String())
+		} else {
+			lines = append(lines, "conflict: "+c.String())
 		}
 	}
 	if left := plan.LeftOut; left.Files > 0 {

@@ -152,7 +152,7 @@ func TestImportPrintsOnlyAnUndoThatWorks(t *testing.T) {
 		large := strings.Repeat("x", 600<<10)
 		c.create("/c/b", large, sdk.ModePersistent)
 		c.create("/c/c", large, sdk.ModePersistent)
-		undo := c.undoOf("import DIR /c --delete")
+		undo := c.undoOf("import DIR /c --delete --overwrite")
 		c.run(strings.TrimSuffix(undo, " --split"), 1, "too large for one transaction")
 		c.run(undo, 0, "in 2 transactions")
 		c.nodes("/c/b", large, "/c/c", large)

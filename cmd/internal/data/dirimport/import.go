@@ -46,6 +46,8 @@ type Import struct {
 	Split  bool // use several transactions if one is not enough
 	DryRun bool
 
+	Overwrite bool // undo changes by hand; see package hotfix
+
 	Reviewed string // if set, the ID that the plan must have
 	OnlyNew  bool   // an existing Root is a subtree.ExistsError
 	MaxBytes int    // if set, a larger change is subtree.ErrTooLarge
@@ -64,6 +66,7 @@ type Import struct {
 // error, unless the comparison has failed. Each request gets the full timeout.
 func (im *Import) Run(ctx context.Context) (plan *Plan, err error) {
 	defer timeout.Pause(ctx)()
+	ctx = im.mark(ctx)
 	if im.cluster, err = Open(ctx, im.Client, im.Progress); err != nil {
 		return nil, err
 	}
@@ -116,8 +119,16 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 		err = im.review(ctx, plan, top)
 		plan.Zxid = max(plan.Zxid, zxid)
 	}
-	if err != nil || len(plan.Changes) == 0 {
+	if err != nil {
 		return plan, err
+	}
+	return plan, im.keepHotfixes(ctx, plan, top, zxid, func() error { return im.write(ctx, plan, top, zxid, strict) })
+}
+
+// write applies a plan with the guards of its nodes, or only validates it in a dry run.
+func (im *Import) write(ctx context.Context, plan *Plan, top *pair, zxid int64, strict bool) error {
+	if len(plan.Changes) == 0 {
+		return nil
 	}
 	plan.Notices = slices.Concat(plan.readers.Exposed, plan.Notices)
 	changes := make(map[string]*Change)
@@ -129,7 +140,7 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 	if strict && top.live != nil {
 		guards = []sdk.Op{{Kind: sdk.OpCheckBelow, Path: im.Root, Zxid: zxid}}
 	}
-	return plan, im.apply(ctx, plan, transaction{guards: append(guards, plan.aclChecks...), changes: plan.Changes})
+	return im.apply(ctx, plan, transaction{guards: append(guards, plan.aclChecks...), changes: plan.Changes})
 }
 
 // apply writes a plan, or only validates it in a dry run.

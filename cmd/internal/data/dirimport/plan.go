@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/hotfix"
 	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
@@ -27,10 +28,12 @@ type Plan struct {
 	LocalRules []string `json:"localRules,omitempty"`
 	Warnings   []string `json:"-"`
 
-	Zxid int64  `json:"-"`              // at which the nodes were as the plan has found them
+	Conflicts []*hotfix.Conflict `json:"conflicts,omitempty"` // the changes by hand that the plan undoes
+
+	Zxid int64  `json:"-"`              // at which the nodes were as the plan has found them, or as it has left them
 	Undo string `json:"undo,omitempty"` // the command that reverts the changes, if there is one
 
-	Notices []string `json:"warnings,omitempty"` // about the nodes of a copy
+	Notices []string `json:"warnings,omitempty"` // about the nodes of a copy, and the record of an import
 
 	readers    protection.Readers   // that the data of a copy gains
 	aclChecks  []sdk.Op             // fail if an ACL that new nodes inherit is not the reviewed ACL
@@ -95,7 +98,7 @@ func (p *Plan) compare(n *pair, parent *Change, isTop bool) error {
 }
 
 func (p *Plan) compareFile(n *pair) error {
-	if n.unread {
+	if len(n.unread) > 0 {
 		return fmt.Errorf("%s is a file, but the node %s has children, which only --delete deletes", n.source.file, n.path)
 	}
 	for _, child := range n.children {

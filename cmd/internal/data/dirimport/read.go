@@ -17,9 +17,9 @@ type pair struct {
 	source   *entry
 	live     *subtree.Live
 	children []*pair
+	unread   []string // the names of the children that the import does not read
 
 	absent   bool // the parent does not list the node
-	unread   bool // the node has children that the import does not read
 	excluded bool // Delete leaves the node and its subtree
 }
 
@@ -75,7 +75,7 @@ func (im *Import) readPair(ctx context.Context, p *pair) (err error) {
 			excluded := p.source.hasExcluded(name) || im.excludes(path, false) && im.excludes(path, true)
 			children[name] = &pair{path: path, excluded: excluded}
 		default:
-			p.unread = true
+			p.unread = append(p.unread, name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(children)) {
@@ -114,7 +114,7 @@ func (p *pair) guards(zxid int64) (checks []sdk.Op, whole bool) {
 	case p.live.IsTransient():
 		return nil, false
 	}
-	whole = !p.unread
+	whole = len(p.unread) == 0
 	for _, child := range p.children {
 		below, all := child.guards(zxid)
 		checks, whole = append(checks, below...), whole && all

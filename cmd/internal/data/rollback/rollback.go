@@ -167,7 +167,18 @@ func (r *Rollback) guardRevert(ctx context.Context) error {
 func (r *Rollback) Write(ctx context.Context, im *dirimport.Import) (*dirimport.Plan, error) {
 	defer timeout.Pause(ctx)()
 	im.Client, im.Root, im.NoDiffs = r.client, r.root, true // any node may hold a secret
-	return im.Rewrite(ctx, r.cluster, r.guards, r.Targets)
+	return im.Rewrite(r.marking(ctx), r.cluster, r.guards, r.Targets)
+}
+
+// marking returns the context with which the writes of a revert name the transactions that they undo.
+func (r *Rollback) marking(ctx context.Context) context.Context {
+	switch {
+	case r.Until == 0:
+		return ctx
+	case r.To == r.Until-1:
+		return sdk.WithRevert(ctx, r.Until, 0)
+	}
+	return sdk.WithRevert(ctx, r.Until, r.To)
 }
 
 // NeedsSplit reports whether the rollback is too large for one transaction. It asks the server unless the rollback is small.
