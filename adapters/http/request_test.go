@@ -147,6 +147,22 @@ func TestConditionIsObeyedOrRefused(t *testing.T) {
 }
 
 // A generated client takes an integer without a format for one of 32 bits, which no zxid fits.
+// The description keeps the type integer, so that generated clients keep their types.
+func TestBodiesAcceptAPrintedZxid(t *testing.T) {
+	var parsed http.Zxid
+	if err := json.Unmarshal([]byte(`"0x1f"`), &parsed); err != nil || parsed != 31 {
+		t.Errorf("got %d, %v", parsed, err)
+	}
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		a.write("POST", "/v1/node", `{"path":"/a"}`)
+		a.fails("POST", "/v1/multi", `{"ops":[{"op":"check","path":"/a","mzxid":"0x7fffffffffffffff"}]}`, 412, "BadVersion")
+		if message := a.fails("POST", "/v1/revert", `{"path":"/a","zxid":"0x1"}`, 400, "BadArguments"); !strings.Contains(message, "is missing") {
+			t.Errorf("a zxid before the first transaction: %s", message)
+		}
+	})
+}
+
 func TestDescriptionGivesZxidsSixtyFourBits(t *testing.T) {
 	text, err := os.ReadFile("openapi.json")
 	if err != nil {

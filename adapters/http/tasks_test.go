@@ -85,7 +85,6 @@ func TestTasks(t *testing.T) {
 			{"GET", "/v1/transactions?path=/a&before=0x10", "", "transactions /a 15 20"},
 			{"GET", "/v1/transaction?path=/a&zxid=9", "", "transaction /a 9"},
 			{"POST", "/v1/revert", `{"path":"/a","zxid":9,"to":7,"dry_run":true}`, "revert /a 9 7 true"},
-			{"POST", "/v1/revert", `{"path":"/a","zxid":"0x1f","to":"0x10"}`, "revert /a 31 16 false"},
 			{"POST", "/v1/validators/try", `{"paths":["/a"],"cel":"true"}`, "try [/a] true"},
 			{"POST", "/v1/validators", `{"name":"r","paths":["/a"],"schema":"{}"}`, "install r {}"},
 			{"PUT", "/v1/validators", `{"name":"r","paths":["/a"],"cel":"false"}`, "rewrite r false"},

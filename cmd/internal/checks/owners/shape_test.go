@@ -98,6 +98,8 @@ func (r *round) prepare() {
 	r.began = r.session.LastZxid()
 	if r.History {
 		r.run("history", "on", r.path(top), "--keep", "1000", "--entries", "1000000", "--bytes", fmt.Sprint(1<<30))
+	} else {
+		r.run("history", "on", r.path(columns)) // diffs and reverts need a history
 	}
 	if r.Stream {
 		must(r.t, r.addConsumer(r.t.Context(), 0))
