@@ -24,7 +24,6 @@ func TestCopyAndMoveNameNewReadersAndWhatStays(t *testing.T) {
 		c.as("ann", "role", "add", "shop.web", "/shop/prod:r")
 		expect("ann", "cp -r /shop/staging /shop/prod", 0, "gets new readers at /shop/prod/db: the role shop.web")
 		expect("admin", "cp -r /shop/staging /zebra/x", 1, "users outside the space shop")
-		expect("admin", "mv /shop/staging /public", 1, "users outside the space shop")
 		c.as("admin", "quota", "set", "/shop/prod", "--nodes", "100")
 		expect("ann", "mv /shop/prod /shop/live", 0, "of the role shop.web stays", "of /shop/prod stays")
 
@@ -47,7 +46,7 @@ func TestMoveNamesWhatStaysAndKeepsACLsInANewSpace(t *testing.T) {
 		w.works("history on /shop/h"+annsLogin, "")
 		w.works("quota set /shop/h --nodes 11"+adminProfile, "")
 		w.works("mv /shop/h /shop/h2"+annsLogin, `quota "--nodes 11" of /shop/h stays .*\n.* history policy of /shop/h stays at the old path\n`)
-		if out := w.works("mv /shop/h2 /out --allow-new-readers"+adminProfile, "users outside the space"); strings.Contains(out, "stays") {
+		if out := w.works("mv /shop/h2 /out"+adminProfile, "get the ACL of their new parent"); strings.Contains(out, "stays") {
 			t.Error(out)
 		}
 

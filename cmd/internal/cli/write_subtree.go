@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/batching"
+	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
@@ -24,7 +26,7 @@ const SkipRefusedHint = "--skip-refused makes all changes that the rules accept,
 
 // AddAllowNewReaders defines the flag that accepts new readers. form begins its help, as in "for FILE: ".
 func AddAllowNewReaders(cmd *cobra.Command, allowed *bool, form string) {
-	cmd.Flags().BoolVar(allowed, "allow-new-readers", false, form+"write the data even if it leaves its space, or gets an ACL with new readers")
+	cmd.Flags().BoolVar(allowed, "allow-new-readers", false, form+"write the data even if users can then read or change it who could not before")
 }
 
 // AddPlan defines the flag that takes the ID of a plan.
@@ -37,29 +39,31 @@ func AddPlan(cmd *cobra.Command, reviewed *string) {
 	})
 }
 
-// SubtreeWriter writes the copy of a subtree for a command, and prints the outcome.
+// SubtreeWriter runs the import of an export file or a backup for a command, and prints the outcome.
 type SubtreeWriter struct {
-	subtree.Copy
-	DryRun bool
-	Quiet  bool // a real run prints nothing unless --json is given
+	*dirimport.Import // with a Restore
 
-	Reviewed string // if set, the ID that the plan must have; a dry run prints the ID if the options are Guarded
+	Quiet    bool // a real run prints nothing unless --json is given
+	PrintsID bool // a dry run prints the ID of its plan
 
-	AllowNewReaders bool
-	IfClearText     error // if set, Run returns it unless the cluster confirms that it encrypts its data
+	IfClearText error          // if set, Run returns it unless the cluster confirms that it encrypts its data
+	Spaces      []access.Space // of the original, which Run adds where it can
 
-	Guards []protection.Guard // of the original
-	Spaces []access.Space     // of the original, which Run adds where it can
+	// If set, Run calls Before with the new session, and After with the zxid at which the cluster has all nodes.
+	Before func(ctx context.Context, session *client.Client) error
+	After  func(ctx context.Context, written int64) error
 }
 
-// Run opens a session, and writes or tries the copy. It returns an error unless the subtree is, or would be, equal to the
-// copy.
-func (c *SubtreeWriter) Run(ctx context.Context, env *Env) error {
+// Run opens a session, and writes or tries the nodes. It returns an error unless the subtree is, or would be, equal to its
+// source.
+func (w *SubtreeWriter) Run(ctx context.Context, env *Env) error {
+	env.Conn.RewordWarnings(w.Reason)
 	env.Conn.RequestLimit = wire.HighestFrameLimit // the server knows its own limit
 	config, err := env.Conn.ClientConfig()
 	if err != nil {
 		return err
 	}
+	w.Restore.Logins = config.Auth
 	if !signal.Ignored(syscall.SIGHUP) { // the ACLs must be closed when the terminal is
 		var stop context.CancelFunc
 		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
@@ -68,108 +72,128 @@ func (c *SubtreeWriter) Run(ctx context.Context, env *Env) error {
 	ctx, cancel := timeout.With(ctx, env.Conn.Timeout)
 	defer cancel()
 	return env.WithClient(ctx, func(session *client.Client) error {
-		defer timeout.Pause(ctx)()
-		cluster, err := subtree.Open(ctx, session, config.Auth)
-		if err != nil {
+		if w.Before != nil {
+			if err := w.Before(ctx, session); err != nil {
+				return fmt.Errorf("%w; nothing is written", err)
+			}
+		}
+		w.Client = session
+		written, err := w.write(ctx, env.Out, session)
+		if err != nil || w.DryRun || w.After == nil {
 			return err
 		}
-		if c.IfClearText != nil {
-			if !cluster.TellsKinds() { // ZooKeeper must get no reconfig
-				return c.IfClearText
-			} else if encrypts, err := protection.Encrypts(ctx, session); !encrypts {
-				return cmp.Or(err, c.IfClearText)
-			}
+		if err := w.After(ctx, written); err != nil {
+			return fmt.Errorf("the change is written, but %w", err)
 		}
-		var added []access.Space
-		if cluster.TellsKinds() {
-			added, err = c.restoreSpaces(ctx, env.Out, session)
-			if err != nil {
-				return err
-			}
-		}
-		plan, err := cluster.Plan(ctx, c.Nodes, c.Options)
-		if err != nil {
-			return err
-		}
-		plan.Ephemerals = c.Ephemerals
-		if c.Reviewed != "" {
-			if err := plan.Review().Check(c.Reviewed); err != nil {
-				return errors.Join(fmt.Errorf("%w; nothing is written", err), env.Out.PrintList(stepLines(plan), plan))
-			}
-		}
-		lost, err := protection.Lost(ctx, session, c.Guards, plan.Copies, added...)
-		if err := cmp.Or(err, lost.Refusal(c.AllowNewReaders, protection.AllowFlag)); err != nil {
-			return fmt.Errorf("%w; no data is written", err)
-		}
-		plan.Unprotected = append(lost.Exposed, lost.Warnings...)
-		for _, warning := range plan.Unprotected { // now, because a write that fails can leave a part of the data
-			env.Out.Notef("warning: %s", warning)
-		}
-		var predicted error
-		if c.DryRun {
-			id := plan.Review().ID() // before a trial changes the data of parents
-			if predicted = plan.Try(ctx); predicted == nil && c.Guarded {
-				plan.ID = id
-			}
-		} else if err := plan.Write(ctx); err != nil {
-			if len(plan.Refused) > 0 {
-				err = errors.Join(err, c.print(env.Out, plan))
-			}
-			return err
-		}
-		return cmp.Or(c.print(env.Out, plan), predicted, plan.Incomplete())
+		return nil
 	})
 }
 
-// restoreSpaces adds the spaces of the original where it can, and names them.
-func (c *SubtreeWriter) restoreSpaces(ctx context.Context, out *Output, session *client.Client) ([]access.Space, error) {
-	added, err := protection.RestoreSpaces(ctx, session, c.Spaces, c.Nodes, c.DryRun)
-	verb := "is"
-	if c.DryRun {
-		verb = "would be"
+// write returns the zxid at which the cluster has all nodes.
+func (w *SubtreeWriter) write(ctx context.Context, out *Output, session *client.Client) (int64, error) {
+	defer timeout.Pause(ctx)()
+	if err := w.restoreProtection(ctx, out, session); err != nil {
+		return 0, err
 	}
-	for _, space := range added {
+	plan, err := w.Import.Run(ctx)
+	if plan == nil {
+		return 0, err
+	}
+	report := newRestoreReport(plan, err)
+	if _, changed := errors.AsType[*subtree.PlanChangedError](err); changed {
+		return 0, errors.Join(fmt.Errorf("%w; nothing is written", err), out.PrintList(report.stepLines(), report))
+	}
+	if _, exposed := errors.AsType[protection.NewReadersError](err); exposed {
+		return 0, fmt.Errorf("%w; no data is written", err)
+	}
+	for _, warning := range plan.Unprotected {
+		out.Notef("warning: %s", warning)
+	}
+	if err != nil && !w.DryRun && len(report.Refused)+len(report.Conflicts) == 0 {
+		return 0, err
+	}
+	report.Ephemerals = w.Restore.Ephemerals
+	if err == nil && w.DryRun && w.PrintsID {
+		report.ID = plan.ID
+	}
+	return plan.Zxid, cmp.Or(w.print(out, report), err, plan.Incomplete())
+}
+
+// restoreProtection checks the encryption of the cluster, adds the spaces of the original where it can, and names them.
+func (w *SubtreeWriter) restoreProtection(ctx context.Context, out *Output, session *client.Client) error {
+	if w.IfClearText == nil && len(w.Spaces) == 0 {
+		return nil
+	}
+	cluster, err := subtree.Open(ctx, session, nil)
+	if err != nil {
+		return err
+	}
+	if !cluster.TellsKinds() { // ZooKeeper must get no reconfig
+		return w.IfClearText
+	}
+	if w.IfClearText != nil {
+		if encrypts, err := protection.Encrypts(ctx, session); !encrypts {
+			return cmp.Or(err, w.IfClearText)
+		}
+	}
+	r := w.Restore
+	r.AddedSpaces, err = protection.RestoreSpaces(ctx, session, w.Spaces, r.Nodes, true)
+	verb := "would be"
+	if err == nil && len(r.AddedSpaces) > 0 && !w.DryRun {
+		if err := w.checkBeforeSpaces(ctx); err != nil {
+			return err
+		}
+		verb = "is"
+		r.AddedSpaces, err = protection.RestoreSpaces(ctx, session, w.Spaces, r.Nodes, false)
+	}
+	for _, space := range r.AddedSpaces {
 		fmt.Fprintf(out.Stderr, "the space %s at %s %s added again, without its roles and users; 'grove user grant USER %s' gives it an owner\n",
 			space.Name, space.Path, verb, access.OwnerRole(space.Name))
 	}
-	return added, err
+	return err
 }
 
-func (c *SubtreeWriter) print(out *Output, plan *subtree.Plan) error {
-	if out.JSON {
-		return out.PrintJSON(plan)
+// checkBeforeSpaces refuses a restore that needs --split. A second run would find the spaces, and leave the nodes above
+// them without their data and ACLs.
+func (w *SubtreeWriter) checkBeforeSpaces(ctx context.Context) error {
+	if w.Split || w.SkipRefused {
+		return nil
 	}
-	for _, note := range plan.Notes() {
+	_, err := (&dirimport.Import{Client: w.Client, Restore: w.Restore, Delete: w.Delete, DryRun: true}).Run(ctx)
+	if errors.Is(err, batching.ErrTooLarge) {
+		return fmt.Errorf("%w; nothing is written", errors.Unwrap(err))
+	}
+	return nil
+}
+
+func (w *SubtreeWriter) print(out *Output, report *restoreReport) error {
+	if out.JSON {
+		return out.PrintJSON(report)
+	}
+	for _, note := range report.notes() {
 		out.Notef("%s", note)
 	}
-	if !c.SkipRefused {
-		for _, step := range plan.Written {
+	if !w.SkipRefused {
+		for _, step := range report.Written {
 			out.Notef("written: %s %s", step.Do, step.Path)
 		}
 	}
-	for _, refused := range plan.Refused {
-		out.Notef("%s", refused)
+	for _, refused := range report.Refused {
+		out.Notef("%s: refused by %s: %s", refused.Path, refused.Rule, strings.TrimPrefix(refused.Reason, refused.Path+": "))
 	}
-	if len(plan.Refused) > 0 && !c.SkipRefused {
+	if len(report.Refused) > 0 && !w.SkipRefused {
 		fmt.Fprintln(out.Stderr, SkipRefusedHint)
 	}
+	changes := counted(len(report.Steps), "change")
 	switch {
-	case c.DryRun:
-		lines := stepLines(plan)
-		if plan.ID != "" {
-			lines = append(lines, "plan: "+plan.ID)
+	case w.DryRun:
+		lines := report.stepLines()
+		if report.ID != "" {
+			lines = append(lines, "plan: "+report.ID)
 		}
-		return out.PrintList(append(lines, plan.Changes()+" to make"), nil)
-	case c.Quiet, len(plan.Refused) > 0:
+		return out.PrintList(append(lines, changes+" to make"), nil)
+	case w.Quiet, len(report.Refused) > 0:
 		return nil
 	}
-	return out.Print(plan.Changes()+" made", nil)
-}
-
-func stepLines(plan *subtree.Plan) []string {
-	lines := make([]string, len(plan.Steps))
-	for i, step := range plan.Steps {
-		lines[i] = fmt.Sprintf("%-6s %s", step.Do, step.Path)
-	}
-	return lines
+	return out.Print(changes+" made", nil)
 }

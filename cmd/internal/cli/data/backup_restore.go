@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/backup"
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 )
@@ -41,10 +42,10 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			"a data directory that the member would ignore. Root gives the new files to the owner of the data directory.\n\n" +
 			"The new cluster does not renew the leases of the backup, so their holders learn that they have lost their locks. The\n" +
 			"nodes of a lease stay for its time to live.\n\n" +
-			"With --path, bring one subtree into the running cluster at --server instead, with ordinary writes: create the nodes that are\n" +
+			"With --path, bring one subtree into the running cluster at --server instead, in one transaction: create the nodes that are\n" +
 			"missing, and give the others the data and ACLs that they had. Warn of quotas and rules that they lack now. Refuse if data\n" +
-			"would leave its space, or if an ACL of the backup would show existing data to new readers. Data that was encrypted at rest\n" +
-			"needs a cluster that encrypts its data, or --clear-text.\n\n" + bucketHelp + exitStatusHelp,
+			"would get readers outside its space, or readers that its node or the node above it has lost since the backup. Data that was\n" +
+			"encrypted at rest needs a cluster that encrypts its data, or --clear-text.\n\n" + bucketHelp + exitStatusHelp,
 		PreRunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := subtree.check(cmd.Flags()); err != nil {
 				return err
@@ -101,6 +102,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().Var(&above, "above", "continue above this `ZXID` of the old cluster, if its zxids were ahead of the clock; the same on each member")
 	cmd.Flags().StringVar(&subtree.path, "path", "", "restore only the node `PATH` and those below it, into the running cluster at --server")
 	cmd.Flags().BoolVar(&subtree.remove, "delete", false, "with --path: delete the nodes below it that the backup does not have")
+	cmd.Flags().BoolVar(&subtree.split, "split", false, "with --path: allow several transactions if the change is too large for one")
 	cmd.Flags().BoolVar(&subtree.skipRefused, "skip-refused", false, "with --path: restore the nodes that the rules accept, and list the others")
 	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, let the server validate it, and change nothing")
 	cli.AddAllowNewReaders(cmd, &subtree.allowNewReaders, "with --path: ")
@@ -154,7 +156,7 @@ func parseMoment(text string) (m offline.Moment, err error) {
 // subtreeFlags holds the flags for restoring one subtree.
 type subtreeFlags struct {
 	path                         string
-	remove, dryRun               bool
+	remove, dryRun, split        bool
 	skipRefused, allowNewReaders bool
 }
 
@@ -162,6 +164,9 @@ type subtreeFlags struct {
 func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 	if s.path == "" && (s.remove || s.dryRun) {
 		return errors.New("restore: --delete and --dry-run need --path")
+	}
+	if s.path == "" && s.split {
+		return errors.New("restore: --split needs --path")
 	}
 	if s.path == "" && (s.skipRefused || s.allowNewReaders) {
 		return errors.New("restore: --skip-refused and --allow-new-readers need --path")
@@ -193,13 +198,15 @@ func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offlin
 	if err != nil {
 		return cli.Fail(err)
 	}
-	copied.Delete, copied.SkipRefused = flags.remove, flags.skipRefused
-	write := cli.SubtreeWriter{Copy: *copied, DryRun: flags.dryRun, AllowNewReaders: flags.allowNewReaders}
+	restore := &dirimport.Restore{Copy: *copied, AllowNewReaders: flags.allowNewReaders}
+	write := cli.SubtreeWriter{Import: &dirimport.Import{
+		Restore: restore, Delete: flags.remove, Split: flags.split, SkipRefused: flags.skipRefused, DryRun: flags.dryRun,
+	}}
 	if reached.FromEncrypted && !from.Keys.ClearText {
 		write.IfClearText = backupkey.Error("the data was encrypted at rest, and the cluster does not confirm to this login that it " +
 			"encrypts its data: to restore anyway, add --clear-text")
 	}
-	write.Guards, write.Spaces, err = protection.OfBackup(state, copied.Nodes)
+	restore.Guards, write.Spaces, err = protection.OfBackup(state, copied.Nodes)
 	if err == nil {
 		err = write.Run(ctx, env)
 	}

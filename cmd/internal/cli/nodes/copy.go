@@ -26,7 +26,7 @@ func copyCommand(env *cli.Env) *cobra.Command {
 		Long: "Read SOURCE at one instant, and write what differs to DEST, as 'grove import' does with a directory. DEST is the path of\n" +
 			"the copy, not its parent. Existing nodes get new data, and keep their ACLs. Ephemeral nodes are left out.\n\n" +
 			"A dry run prints the ID of its plan. With --plan ID, the command writes exactly that plan, or nothing.\n\n" +
-			"The command refuses if the data would leave its space, or get an ACL with new readers. It warns if other roles apply.",
+			"The command refuses if the ACL or the space of DEST gives the data new readers. It warns if other roles apply.",
 		Example: "  grove cp -r --delete /shop/staging /shop/prod\n  grove cp -r --from-profile staging /shop/config /shop/config --dry-run",
 	}
 	addCopyFlags(env, cmd, im)
@@ -59,7 +59,8 @@ func moveCommand(env *cli.Env) *cobra.Command {
 		Use:   "mv SOURCE DEST",
 		Short: "Move or rename a subtree, in one transaction",
 		Long: "Create the nodes of SOURCE at DEST, which must not exist, and delete SOURCE in the same transaction. The nodes keep their\n" +
-			"data, ACLs, kinds and counters. The command names the rules, quotas, roles and history policies that stay at the old path.\n\n" +
+			"data, ACLs, kinds and counters. The command names the rules, quotas, roles and history policies that stay at the old path.\n" +
+			"A node with the open ACL that leaves all spaces gets the ACL of its new parent, because only roles have protected it.\n\n" +
 			"It changes nothing if SOURCE has ephemeral nodes, keeps changing, or is too large for one transaction.",
 		Example: "  grove mv /shop/prod /shop/live",
 		RunE: func(cmd *cobra.Command, args []string) error {

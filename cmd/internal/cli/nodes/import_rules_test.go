@@ -30,7 +30,7 @@ func forEachImport(t *testing.T, pairs []string, story func(c checkout, command 
 		items = append(items, fmt.Sprintf(`{"path": "/c/%s", "data": %q}`, pairs[i], pairs[i+1]))
 	}
 	export := []string{"all.json", "[" + strings.Join(items, ",") + "]"}
-	for command, files := range map[string][]string{"import DIR /c --split": pairs, "import DIR/all.json": export} {
+	for command, files := range map[string][]string{"import DIR /c --split": pairs, "import DIR/all.json --split": export} {
 		withCheckout(t, func(c checkout) {
 			c.rule("link", `"paths": ["/c/*"], "cel": "after.has('/c/' + new.to)"`)
 			c.files(files...)
@@ -109,9 +109,57 @@ func TestImportOfFileStopsAtRealRefusal(t *testing.T) {
 		good, bad := link("good", 300_000), link("bad", 300_000)
 		c.files("f.json", fmt.Sprintf(`[{"path": "/c/a", "data": %[1]q}, {"path": "/c/b", "data": %[2]q},
 {"path": "/c/d", "data": %[1]q}, {"path": "/c/e", "data": %[2]q}]`, good, bad))
-		c.run("import DIR/f.json --overwrite", 1, "written: create /c/a\n/c/b: refused", "/c/e: refused", "1 of 4 changes")
+		c.run("import DIR/f.json --overwrite", 1, "0 of 4 changes", "--split allows")
+		c.run("import DIR/f.json --overwrite --split", 1, "written: create /c/a\n/c/b: refused", "/c/e: refused", "1 of 4 changes")
 		c.nodes("/c/d", "1")
 		c.run("import DIR/f.json --overwrite --skip-refused", 1, "1 of 3 changes")
 		c.nodes("/c/d", good)
+	})
+}
+
+func TestImportOfFileHasTheFlagsOfADirectory(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		for _, path := range []string{"/c/app/old/x", "/c/beside", "/c/app/db"} {
+			c.create(path, "1", sdk.ModePersistent)
+		}
+		c.create("/c/app/lock", "held", sdk.ModeEphemeral)
+		c.files("f", `[{path: /c/app}, {path: /c/app/db, data: hunter}]`, "hollow", `[{path: /c/app}, {path: /c/app/.gitkeep}]`)
+		c.run("import DIR/f --delete", 1, "/c/app exists")
+		c.run("import DIR/hollow --overwrite --delete", 1, "refuses an empty source")
+		c.run("import DIR/f --overwrite --delete --dry-run", 0, "delete /c/app/old/x\n")
+		c.nodes("/c/app/old/x", "1")
+
+		c.rule("quotes", `"paths": ["/c/app/db"], "checks": [{"cel": "false", "message": "got {{new}}"}]`)
+		c.run("import DIR/f --overwrite --dry-run --json", 1, `"refusedBy":"quotes"`)
+		for _, flag := range []string{"", " --json"} {
+			c.lacks(c.run("import DIR/f --overwrite --names-only"+flag, 1, "would fail"), "hunter")
+		}
+		c.remove("/grove/validators/quotes")
+
+		c.run("import DIR/f --overwrite --delete --wait-for /c/app/hosts", 2, "overlap")
+		c.run("import DIR/f --overwrite --delete --wait-for /hosts", 1, "the change is written, but no host of /c/app is registered")
+		c.nodes("/c/app/db", "hunter", "/c/app/old", "absent", "/c/app/lock", "held", "/c/beside", "1")
+
+		c.run("import DIR/f --host-mode 0600", 2, "have ACLs, and no modes")
+		c.run("import DIR /c --acl auth::r", 2, "get the ACL of their parent")
+	})
+}
+
+func TestImportOfFileUndoesNoChangeByHandInSilence(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.run("history on /c", 0, succeeds)
+		c.files("all", `[{path: /c}, {path: /c/a, data: "1"}, {path: /c/b, data: "1"}]`, "b", `[{path: /c/b, data: "1"}]`)
+		c.run("import DIR/all", 0, succeeds)
+		c.run("set /c/a hotfix", 0, succeeds)
+		c.run("delete /c/b", 0, succeeds)
+		for _, flag := range []string{" --dry-run", ""} {
+			c.run("import DIR/b"+flag, 1, "conflict: /c/b was deleted")
+		}
+		c.nodes("/c/b", "absent")
+		c.run("import DIR/all --overwrite --dry-run", 0, "overwrite: /c/a was changed", "overwrite: /c/b was deleted")
+		c.run("import DIR/b --overwrite", 0, "overwrite: /c/b was deleted")
+
+		c.files("a", "1", "b", "2") // the import of the file is no conflict, and has not accepted the other change
+		c.lacks(c.run("import DIR /c", 1, "conflict: /c/a was changed"), "/c/b was")
 	})
 }

@@ -31,17 +31,28 @@ import. It names the change, and so does a dry run. Make that change in the file
 Nodes have no mode, and 'grove watch' writes files that every user may read unless it has --mode. So the command refuses
 private files, and warns of executable files, until --host-mode names their mode on the hosts. That flag changes no host.`
 
+// flagsOfOneForm lists the flags of 'grove import' that only one form has, by the number of its arguments.
+var flagsOfOneForm = []struct {
+	name   string
+	args   int
+	reason string
+}{
+	{"exclude", 2, "its patterns name the files of a directory; remove the nodes from FILE instead"},
+	{"host-mode", 2, "the nodes of FILE have ACLs, and no modes"},
+	{"acl", 1, "the nodes of a directory get the ACL of their parent; give PATH an ACL with 'grove create --acl' or 'grove setacl'"},
+	{"allow-new-readers", 1, "a directory records no earlier readers, so the command checks none"},
+}
+
 // checkImportForm refuses the flags and arguments that belong to the other form of 'grove import'.
 func checkImportForm(cmd *cobra.Command, args []string) error {
-	form, flags := "DIR PATH", []string{"delete", "split", "exclude", "host-mode", "names-only", "wait-for", "wait-timeout", "min-hosts", "or-later"}
-	if len(args) == 2 {
-		form, flags = "FILE", []string{"acl", "allow-new-readers"}
-	}
 	if cmd.Flags().Changed("plan") && cmd.Flags().Changed("skip-refused") {
 		return errors.New("import: --plan writes a whole plan or nothing, so it cannot be used with --skip-refused")
 	}
-	if i := slices.IndexFunc(flags, cmd.Flags().Changed); i >= 0 {
-		return fmt.Errorf("import: --%s is only for 'grove import %s'", flags[i], form)
+	forms := map[int]string{1: "FILE", 2: "DIR PATH"}
+	for _, flag := range flagsOfOneForm {
+		if flag.args != len(args) && cmd.Flags().Changed(flag.name) {
+			return fmt.Errorf("import: --%s is only for 'grove import %s': %s", flag.name, forms[flag.args], flag.reason)
+		}
 	}
 	return nil
 }

@@ -162,7 +162,7 @@ func TestImportDirChecksItsSource(t *testing.T) {
 		}
 		c.files("..2027/d/a", "1", "..data", "->..2027", "d", "->..data/d")
 		c.run("import DIR / --delete", 1, "own nodes")
-		c.run("import DIR --delete", 2, "only for")
+		c.run("import DIR --delete", 1, "'grove import DIR PATH' imports a directory")
 		c.run("import DIR /c", 0, "3 created")
 		c.nodes("/c/d/a", "1")
 	})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
@@ -57,20 +58,12 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 			nodes = append(nodes, subtree.Node{Path: fmt.Sprintf("/big/%04d", i)})
 		}
 		command("import", 0, func(ctx context.Context) (int, error) {
-			defer timeout.Pause(ctx)()
-			cluster, err := subtree.Open(ctx, k, nil)
-			if err != nil {
-				return 0, err
-			}
 			all, err := subtree.WithParents(nodes, 0)
 			if err != nil {
 				return 0, err
 			}
-			plan, err := cluster.Plan(ctx, all, subtree.Options{})
-			if err != nil {
-				return 0, err
-			}
-			return 0, plan.Write(ctx)
+			_, err = (&dirimport.Import{Client: k, Restore: &dirimport.Restore{Copy: subtree.Copy{Nodes: all}}}).Run(ctx)
+			return 0, err
 		})
 		command("export", children+1, func(ctx context.Context) (int, error) {
 			all, err := exportTree(ctx, k, "/big", subtree.ExportOptions{}, io.Discard)

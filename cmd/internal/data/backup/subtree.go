@@ -26,7 +26,7 @@ func Subtree(state *core.Detached, root string) (*subtree.Copy, error) {
 			return nil, fmt.Errorf("%s cannot be restored: the nodes below %s belong to the running cluster", root, own)
 		}
 	}
-	c, found := &subtree.Copy{Options: subtree.Options{Exact: true, Root: root, Skip: reserved}}, false
+	c, found := &subtree.Copy{Exact: true, Root: root, Skip: reserved}, false
 	err := state.Export(func(n *txn.ForeignNode) error {
 		above := n.Path != root && isBelow(root, n.Path)
 		if !above && !isBelow(n.Path, root) || slices.ContainsFunc(reserved, func(own string) bool { return isBelow(n.Path, own) }) {

@@ -39,6 +39,21 @@ func (j *Job) CheckAtOnce() error {
 	return nil
 }
 
+// CheckInOrder is a cheaper Check for changes that rules probably accept. It validates them in their given order, and turns
+// to Check at the first refusal.
+func (j *Job) CheckInOrder() (undecided int, err error) {
+	for rest := singles(j.pending()); len(rest) > 0; {
+		n := j.fitting(rest, len(rest))
+		if _, err := (checker{Job: j}).try(slices.Concat(rest[:n]...), nil); isAvoidable(err) {
+			return j.Check()
+		} else if err != nil {
+			return 0, err
+		}
+		rest = rest[n:]
+	}
+	return 0, nil
+}
+
 // Check predicts the refusals of Write. Send must change nothing, so each transaction includes the changes that it seems to
 // need. Check returns the number of changes whose result it cannot predict.
 func (j *Job) Check() (undecided int, err error) {

@@ -43,7 +43,7 @@ type Refusal struct {
 	Err          error // of the server; nil if the change only depends on a refused change
 }
 
-// Job holds the changes of one command. Call only one of Write, CheckAtOnce and Check, and then Refusals.
+// Job holds the changes of one command. Call only Write or one of the checks, and then Refusals.
 type Job struct {
 	SkipRefused bool // Write deletes nodes even if rules refuse other changes
 	DeleteLast  bool // Write postpones the deletes from the start, because a refusal is likely

@@ -15,6 +15,8 @@ const (
 	set     = "set"
 	remove  = "delete"
 	replace = "replace" // a file becomes a directory; a schema would refuse a set that empties the node
+	setACL  = "acl"
+	counter = "counter" // raises the number of the next sequential child
 )
 
 // Change describes what an import does to one node.
@@ -35,6 +37,9 @@ type Change struct {
 	data   []byte
 	parent *Change // that creates the parent, or nil
 	probed bool    // a trial of this directory alone has shown whether it needs data
+
+	applied bool
+	refusal error // of the server
 }
 
 // Name returns the file of the change, or the node if there is no file.
@@ -57,6 +62,9 @@ func EmptyIsValue(path string) sdk.Op {
 func (c *Change) ops() (ops []sdk.Op) {
 	if c.fixed != nil {
 		return c.fixed
+	}
+	if c.node.record != nil {
+		return c.recordOps()
 	}
 	switch live := c.node.live; c.Do {
 	case create:

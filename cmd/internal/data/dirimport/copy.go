@@ -137,6 +137,13 @@ func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid 
 	if err != nil {
 		return err
 	}
+	fromSpaces := spaces
+	if cp.Client != nil {
+		if fromSpaces, err = protection.SpaceRoots(ctx, cp.Client); err != nil {
+			return err
+		}
+	}
+	var heirs []string
 	var parents []sdk.Op
 	if top.live == nil {
 		if err := timeout.Step(ctx, func(ctx context.Context) (err error) {
@@ -146,19 +153,26 @@ func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid 
 			return err
 		}
 	}
-	var copies []subtree.Copied
+	var copies []protection.Copied
 	for _, c := range plan.Changes {
 		if c.Do == remove {
 			continue
 		}
 		c.From, c.File = c.File, ""
+		if isIn(c.From, fromSpaces) && !isIn(c.Path, spaces) && c.Do == create && subtree.IsOpen(c.node.source.original.ACL) {
+			c.node.source.ownACL = false // only the roles of the space have protected the original
+			heirs = append(heirs, c.Path)
+		}
 		if err := c.fixCopy(plan.acls, slices.Contains(spaces, c.Path)); err != nil {
 			return err
 		}
 		c.fixed, parents = append(parents, c.fixed...), nil
-		if len(c.data) > 0 {
-			copies = append(copies, subtree.Copied{From: c.From, To: c.Path, FromACL: c.node.source.original.ACL, ToACL: plan.acls[c.Path]})
-		}
+		copies = append(copies, protection.Copied{
+			From: c.From, To: c.Path, FromACL: c.node.source.original.ACL, ToACL: plan.acls[c.Path], Empty: len(c.data) == 0, Moved: cp.Move,
+		})
+	}
+	if cp.Move {
+		plan.notice("nodes that leave their space, and get the ACL of their new parent in place of the open ACL", heirs)
 	}
 	if plan.readers, err = protection.NewReaders(ctx, cmp.Or(cp.Client, im.Client), im.Client, copies); err != nil {
 		return err
@@ -170,6 +184,10 @@ func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid 
 		return im.planDelete(ctx, plan, zxid)
 	}
 	return nil
+}
+
+func isIn(path string, roots []string) bool {
+	return slices.ContainsFunc(roots, func(root string) bool { return sdk.Below(path, root) })
 }
 
 func (p *Plan) notice(what string, paths []string) {

@@ -3,17 +3,25 @@ package dirimport
 import (
 	"context"
 	"math"
+	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/hotfix"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// mark returns a context whose transactions tell the history what has made them. A move is a change by hand.
+// isOfFiles reports whether the source is a directory or an export file, and the cluster can have a history.
+func (im *Import) isOfFiles() bool {
+	return im.Copy == nil && (im.Restore == nil || im.Restore.Root == "" && im.cluster.TellsKinds())
+}
+
+// mark returns a context whose transactions tell the history what has made them. A move and the restore of a backup are
+// changes by hand.
 func (im *Import) mark(ctx context.Context) context.Context {
 	switch {
-	case im.Copy == nil:
+	case im.isOfFiles():
 		return sdk.WithMarker(ctx, sdk.MarkImport)
-	case !im.Copy.Move:
+	case im.Copy != nil && !im.Copy.Move:
 		return sdk.WithMarker(ctx, sdk.MarkCopy)
 	}
 	return ctx
@@ -23,15 +31,18 @@ func (im *Import) mark(ctx context.Context) context.Context {
 // run calls write in any case. zxid precedes the reads of the nodes.
 func (im *Import) keepHotfixes(ctx context.Context, plan *Plan, top *pair, zxid int64, write func() error) (err error) {
 	var earlier *hotfix.Imports
-	if im.Copy == nil {
+	if im.isOfFiles() {
 		if earlier, err = hotfix.Open(ctx, im.Client, im.Root); err != nil {
 			return err
 		}
 	}
 	if earlier != nil {
-		nodes := make([]hotfix.Node, len(plan.Changes))
-		for i, c := range plan.Changes {
-			nodes[i] = hotfix.Node{Path: c.Path, Live: c.node.live}
+		var nodes []hotfix.Node
+		for _, c := range plan.Changes {
+			fillsNewNode := c.Do == set && c.node.isNew()
+			if c.Do != setACL && c.Do != counter && !fillsNewNode {
+				nodes = append(nodes, hotfix.Node{Path: c.Path, Live: c.node.live})
+			}
 		}
 		if plan.Conflicts, err = earlier.Conflicts(ctx, nodes); err != nil {
 			return err
@@ -51,11 +62,26 @@ func (im *Import) keepHotfixes(ctx context.Context, plan *Plan, top *pair, zxid 
 		return hotfix.ConflictError(plan.Conflicts)
 	}
 	if earlier != nil && !im.DryRun && (err == nil || plan.Applied > 0) {
-		if failed := earlier.Record(ctx, plan.outcome(top, zxid)); failed != nil {
+		if failed := im.record(ctx, earlier, plan, top, zxid); failed != nil {
 			plan.Notices = append(plan.Notices, failed.Error())
 		}
 	}
 	return err
+}
+
+// record notes the import in the history. An export file says nothing of the nodes that it lacks, so its import accepts no
+// change by hand. It only begins the protection of a subtree that the file describes.
+func (im *Import) record(ctx context.Context, earlier *hotfix.Imports, plan *Plan, top *pair, zxid int64) error {
+	if im.Restore == nil {
+		return earlier.Record(ctx, plan.outcome(top, zxid))
+	}
+	lists := func(isRoot bool) bool {
+		return slices.ContainsFunc(im.Restore.Nodes, func(n subtree.Node) bool { return !n.Above && (n.Path == im.Root) == isRoot })
+	}
+	if im.Root == "/" || earlier.Protects() || !lists(true) || !lists(false) {
+		return nil
+	}
+	return earlier.Record(ctx, hotfix.Outcome{Zxid: zxid, Changed: math.MaxInt64})
 }
 
 // outcome describes the import after its writes.

@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 const (
@@ -40,6 +41,8 @@ type Import struct {
 	Copy   *Copy // if set, Run reads the Source from there
 	Root   string
 
+	Restore *Restore // if set, it replaces Source, and Run sets Root
+
 	Progress subtree.Progress
 
 	Delete bool // delete the nodes that have no file
@@ -49,7 +52,7 @@ type Import struct {
 	Overwrite bool // undo changes by hand; see package hotfix
 
 	Reviewed string // if set, the ID that the plan must have
-	OnlyNew  bool   // an existing Root is a subtree.ExistsError
+	OnlyNew  bool   // an existing Root, or any existing node of a Restore, is a subtree.ExistsError
 	MaxBytes int    // if set, a larger change is subtree.ErrTooLarge
 
 	NamesOnly   bool // a dry run shows no diffs and no reasons of rules
@@ -66,10 +69,16 @@ type Import struct {
 // error, unless the comparison has failed. Each request gets the full timeout.
 func (im *Import) Run(ctx context.Context) (plan *Plan, err error) {
 	defer timeout.Pause(ctx)()
-	ctx = im.mark(ctx)
-	if im.cluster, err = Open(ctx, im.Client, im.Progress); err != nil {
+	if im.Restore != nil {
+		im.Root = im.Restore.Top()
+		im.cluster, err = subtree.Open(ctx, im.Client, im.Restore.Logins)
+	} else {
+		im.cluster, err = Open(ctx, im.Client, im.Progress)
+	}
+	if err != nil {
 		return nil, err
 	}
+	ctx = im.mark(ctx)
 	for attempt := 1; ; attempt++ {
 		plan, err = im.attempt(ctx, im.Delete && attempt <= strictAttempts)
 		if !errors.Is(err, ErrChangedMeanwhile) || plan != nil && plan.Applied > 0 || attempt == maxAttempts {
@@ -104,6 +113,9 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 	top, err := im.read(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if im.Restore != nil {
+		return im.attemptRestore(ctx, top, zxid)
 	}
 	if im.OnlyNew && top.live != nil {
 		return nil, subtree.ExistsError(im.Root)
@@ -143,12 +155,44 @@ func (im *Import) write(ctx context.Context, plan *Plan, top *pair, zxid int64, 
 	return im.apply(ctx, plan, transaction{guards: append(guards, plan.aclChecks...), changes: plan.Changes})
 }
 
+// attemptRestore continues an attempt whose source is a Restore. Each change guards only its own node.
+func (im *Import) attemptRestore(ctx context.Context, top *pair, zxid int64) (*Plan, error) {
+	plan, err := im.planRestore(ctx, top)
+	if err != nil {
+		return nil, err
+	}
+	if err := im.review(ctx, plan, top); err != nil {
+		return plan, err
+	}
+	plan.Zxid = max(plan.Zxid, zxid)
+	plan.Unprotected = plan.readers.Warnings
+	if err := plan.readers.Refusal(im.Restore.AllowNewReaders, protection.AllowFlag); err != nil {
+		return plan, err
+	}
+	plan.Unprotected = slices.Concat(plan.readers.Exposed, plan.readers.Warnings)
+	return plan, im.keepHotfixes(ctx, plan, top, zxid, func() error { return im.applyRestore(ctx, plan) })
+}
+
+// untriedBytes returns the size up to which a transaction is sent without a trial. A restore can have a gigabyte, which
+// trials would send twice.
+func (im *Import) untriedBytes() int {
+	if im.Restore != nil {
+		return batching.Bytes
+	}
+	return smallBytes
+}
+
+// splitsAtOnce reports whether a restore of this size is split without asking whether the server accepts it whole.
+func (im *Import) splitsAtOnce(size int) bool {
+	return im.Restore != nil && (im.Split || im.SkipRefused) && size > wire.DefaultFrameLimit
+}
+
 // apply writes a plan, or only validates it in a dry run.
 func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) error {
 	size := whole.size()
 	if im.MaxBytes > 0 && size > im.MaxBytes {
 		return subtree.ErrTooLarge
-	} else if !im.DryRun && size <= smallBytes {
+	} else if !im.DryRun && size <= im.untriedBytes() {
 		_, err := im.send(ctx, whole, false)
 		plan.Transactions = 1
 		if err == nil {
@@ -158,19 +202,19 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 			return err
 		}
 	}
-	if im.SkipRefused && !im.DryRun {
+	if !im.DryRun && (im.SkipRefused || im.splitsAtOnce(size)) {
 		return im.writeParts(ctx, plan)
 	}
 	split, err := im.judge(ctx, plan, whole)
-	if c, isCommand := im.Client.(*client.Client); isCommand && im.DryRun && errors.Is(err, sdk.CodeNoAuth) && !im.moves() {
+	if c, isCommand := im.Client.(*client.Client); isCommand && im.DryRun && errors.Is(err, sdk.CodeNoAuth) && !im.moves() && im.Restore == nil {
 		err = im.judgeLocally(ctx, c, plan, err)
 	}
 	plan.Transactions, err = 1, cmp.Or(im.refusal(), err)
 	if split {
-		plan.Transactions = max(whole.size()/batching.Bytes+1, 2)
+		plan.Transactions = max(size/batching.Bytes+1, 2)
 	}
 	plan.MoreRefusals = im.more
-	if im.DryRun && !im.NamesOnly && !im.NoDiffs {
+	if im.DryRun && !im.NamesOnly && !im.NoDiffs && im.Restore == nil {
 		plan.addDiffs()
 	}
 	if err != nil || im.DryRun {
@@ -188,10 +232,10 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 // writeParts writes the changes that the rules accept, and moves them to the front of the plan.
 func (im *Import) writeParts(ctx context.Context, plan *Plan) error {
 	var applied []*Change
-	isApplied := make(map[*Change]bool)
 	try := func(t transaction) (*Change, error) { return im.send(ctx, t, true) }
-	job := newJob(transaction{changes: plan.Changes}, try, func(t transaction) (*Change, error) {
-		if t.size() > smallBytes {
+	whole := transaction{changes: plan.Changes}
+	job := newJob(whole, try, func(t transaction) (*Change, error) {
+		if t.size() > im.untriedBytes() {
 			if c, err := try(t); err != nil {
 				return c, err
 			}
@@ -201,19 +245,20 @@ func (im *Import) writeParts(ctx context.Context, plan *Plan) error {
 		}
 		plan.Transactions++
 		im.Progress.Add("written", len(t.changes))
-		for _, c := range t.changes {
-			applied, isApplied[c] = append(applied, c), true
-		}
+		applied = append(applied, t.changes...)
 		return nil, nil
 	})
 	job.SkipRefused, job.DeleteLast = im.SkipRefused, plan.Untried > 0
 	plan.Transactions, plan.Untried = 0, 0
+	if im.Restore != nil { // no trial has preceded its writes
+		job.Validate = sendByIndex(whole, try, try)
+	}
 	err := job.Write()
-	if err == nil {
+	if err == nil || errors.Is(err, batching.ErrStopped) {
 		im.noteRefusals(plan.Changes, job)
 		err = im.refusal()
 	}
 	plan.Applied = len(applied)
-	plan.Changes = slices.Concat(applied, slices.DeleteFunc(plan.Changes, func(c *Change) bool { return isApplied[c] }))
+	plan.Changes = slices.Concat(applied, slices.DeleteFunc(plan.Changes, func(c *Change) bool { return c.applied }))
 	return err
 }

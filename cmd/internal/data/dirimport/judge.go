@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
 
 // sender writes or validates a transaction. With an error, it returns the change that has caused it, or nil.
@@ -19,13 +21,18 @@ func newJob(whole transaction, try, send sender) *batching.Job {
 	for i, c := range whole.changes {
 		changes[i] = batching.Change{
 			Path: c.Path, New: c.data, Size: sizeOf(c.ops()),
-			Creates: c.Do == create || c.Do == replace, Deletes: c.Do == remove || c.Do == replace,
+			Creates: c.Do == create || c.Do == replace, Deletes: c.Do == remove || c.Do == replace, Last: c.Do == counter,
 		}
 		if c.node.live != nil {
 			changes[i].Old = c.node.live.Data
 		}
 	}
-	return batching.New(changes, func(batch []int) (int, error) {
+	return batching.New(changes, sendByIndex(whole, try, send))
+}
+
+// sendByIndex adapts a sender to the indexes of a job.
+func sendByIndex(whole transaction, try, send sender) batching.Send {
+	return func(batch []int) (int, error) {
 		t := transaction{guards: whole.guards}
 		for _, i := range batch {
 			t.changes = append(t.changes, whole.changes[i])
@@ -35,7 +42,7 @@ func newJob(whole transaction, try, send sender) *batching.Job {
 			err = fmt.Errorf("%s, with %d bytes, is %w", t.changes[0].Name(), len(t.changes[0].data), err)
 		}
 		return slices.Index(t.changes, c), err
-	})
+	}
 }
 
 // maxResends is how often sendWithFallbacks sends a whole transaction again to find the next directory that needs data.
@@ -60,6 +67,9 @@ func sendWithFallbacks(t transaction, try, send sender) (*Change, error) {
 }
 
 func (c *Change) hasFallback() bool {
+	if c.node.record != nil {
+		return c.Do == create && c.node.record.Implied
+	}
 	return c.Do != remove && c.node.source.isDir() && len(c.node.children) > 0
 }
 
@@ -98,7 +108,7 @@ func (im *Import) noteRefusals(changes []*Change, job *batching.Job) {
 	im.refused, im.more = nil, job.HasMoreRefusals()
 	for _, r := range job.Refusals() {
 		c := changes[r.Change]
-		c.Rule, c.Reason = r.Rule, r.Reason
+		c.Rule, c.Reason, c.refusal = r.Rule, r.Reason, r.Err
 		if r.Err != nil {
 			c.Reason = im.Reason(c.Path, r.Reason)
 		}
@@ -106,11 +116,36 @@ func (im *Import) noteRefusals(changes []*Change, job *batching.Job) {
 	}
 }
 
+// refusedError reports the changes of a restore that rules have refused. It wraps the first refusal.
+type refusedError struct {
+	text  string
+	cause error
+}
+
+func (e refusedError) Error() string { return e.text }
+func (e refusedError) Unwrap() error { return e.cause }
+
+func (im *Import) restoreRefusal() error {
+	first, count := im.refused[0], len(im.refused)
+	e := refusedError{fmt.Sprintf("%s: refused by %s: %s", first.Path, first.Rule, strings.TrimPrefix(first.Reason, first.Path+": ")), first.refusal}
+	if im.more {
+		e.text = fmt.Sprintf("rules refuse more than %d nodes, and %s; first: %s", count, batching.StoppedEarly, e.text)
+	} else if count > 1 {
+		e.text = fmt.Sprintf("rules refuse %d nodes, first: %s", count, e.text)
+	}
+	if im.NamesOnly {
+		e.cause = sdk.CodeBadArguments
+	}
+	return e
+}
+
 // refusal returns the error for the changes that rules have refused, or nil.
 func (im *Import) refusal() error {
 	switch count := len(im.refused); {
 	case count == 0:
 		return nil
+	case im.Restore != nil:
+		return im.restoreRefusal()
 	case im.more:
 		return fmt.Errorf("rules refuse %s and at least %d more; %s", im.refused[0].Name(), count, batching.StoppedEarly)
 	case count == 1:
@@ -127,7 +162,11 @@ func (c *Change) Refusal() string {
 
 // judge lets the server validate the changes, and reports whether they need several transactions.
 func (im *Import) judge(ctx context.Context, plan *Plan, whole transaction) (split bool, err error) {
-	err = im.findRefusals(whole, func(t transaction) (*Change, error) { return im.send(ctx, t, true) })
+	if size := whole.size(); size > wire.HighestFrameLimit || im.splitsAtOnce(size) {
+		err = errBeyondAnyLimit
+	} else {
+		err = im.findRefusals(whole, func(t transaction) (*Change, error) { return im.send(ctx, t, true) })
+	}
 	if !errors.Is(err, batching.ErrTooLarge) {
 		return false, err
 	}
@@ -155,7 +194,11 @@ func (im *Import) judge(ctx context.Context, plan *Plan, whole transaction) (spl
 // judgeParts notes all changes that rules refuse, and validates small transactions to find them.
 func (im *Import) judgeParts(plan *Plan, try sender) (err error) {
 	job := newJob(transaction{changes: plan.Changes}, try, try)
-	if plan.Untried, err = job.Check(); err == nil {
+	check := job.Check
+	if im.Restore != nil { // it may have a million nodes, whose references take long to guess
+		check = job.CheckInOrder
+	}
+	if plan.Untried, err = check(); err == nil {
 		im.noteRefusals(plan.Changes, job)
 	}
 	return err

@@ -3,6 +3,7 @@ package dirimport
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/hotfix"
 	"github.com/grove-coordination/grove/cmd/internal/data/protection"
@@ -33,7 +34,12 @@ type Plan struct {
 	Zxid int64  `json:"-"`              // at which the nodes were as the plan has found them, or as it has left them
 	Undo string `json:"undo,omitempty"` // the command that reverts the changes, if there is one
 
-	Notices []string `json:"warnings,omitempty"` // about the nodes of a copy, and the record of an import
+	Notices []string `json:"warnings,omitempty"` // about the nodes of a copy or a restore, and the record of an import
+
+	// Only a restore has these.
+	Newer       []string `json:"-"` // nodes that the source lacks, and that stay
+	Unfinished  []string `json:"-"` // sentences about what the changes cannot make equal
+	Unprotected []string `json:"-"` // sentences of package protection
 
 	readers    protection.Readers   // that the data of a copy gains
 	aclChecks  []sdk.Op             // fail if an ACL that new nodes inherit is not the reviewed ACL
@@ -42,6 +48,18 @@ type Plan struct {
 	clears     bool                 // a copy also clears the data of a node whose original is only a parent
 	moved      int                  // nodes below the root of a move, which one change deletes
 	deletes    []*Change            // come last, so that a split import adds a renamed file before it deletes the old name
+
+	// Changes begins with opening, and ends with cycles and closing. A node whose ACL forbids a write of a restore gets a wider
+	// ACL, and closing takes that back. The cycles raise counters in ZooKeeper.
+	opening, cycles, closing []*Change
+	access                   subtree.Access
+}
+
+// sortApplied moves the applied changes to the front, and counts them.
+func (p *Plan) sortApplied() {
+	applied := slices.DeleteFunc(slices.Clone(p.Changes), func(c *Change) bool { return !c.applied })
+	p.Applied = len(applied)
+	p.Changes = append(applied, slices.DeleteFunc(p.Changes, func(c *Change) bool { return c.applied })...)
 }
 
 // newPlan compares the source with the nodes.

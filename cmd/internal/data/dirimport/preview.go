@@ -132,7 +132,7 @@ func Diff(firstName string, first []byte, secondName string, second []byte) stri
 
 // Overwrites returns the data that a change replaces and the data that it writes, or false if it replaces none.
 func (c *Change) Overwrites() (before, after []byte, ok bool) {
-	return c.old(), c.data, c.Do == set || c.Do == replace
+	return c.old(), c.data, c.node.live != nil && (c.Do == set || c.Do == replace)
 }
 
 func isText(data []byte) bool {

@@ -21,14 +21,50 @@ type pair struct {
 
 	absent   bool // the parent does not list the node
 	excluded bool // Delete leaves the node and its subtree
+
+	// The other fields belong to a restore.
+
+	record    *subtree.Node // nil for a node that only the cluster has
+	parent    *pair
+	hiddenACL []sdk.ACL // of a hidden node, if the server shows it
+	hidden    bool      // the node exists, is above the subtree, and the client may not read it
+	searched  bool      // the import looks for children without a record
+	blocked   bool      // the node has a child that stays, so it cannot be deleted
+
+	do       string   // what happens to the node, as in Change.Do; "" if its data stays
+	creation *Change  // of a new node
+	created  int64    // children that the plan creates
+	implied  int64    // the counter that the names of the recorded children need
+	removed  int32    // children that the plan deletes
+	needs    sdk.Perm // what the writes to the node and to its children need from its ACL
+
+	model      *pair     // whose ACL the new children get if their records have none
+	inherited  []sdk.ACL // of a new node whose record has no ACL
+	workingACL []sdk.ACL // during the writes
+	narrowed   []sdk.ACL // suits both the old and the new data; it may be empty
+	byPut      bool      // a put creates the node, so that the server copies an ACL which it hides
+	reopened   bool      // the present ACL does not allow the writes
+
+	checksVersion, checksZxid bool
+	written                   outcome // of the writes of the data
 }
 
 // read reads the nodes of the source's entries, and with Delete all other nodes of the subtree.
 func (im *Import) read(ctx context.Context) (*pair, error) {
-	top := &pair{path: im.Root, source: im.Source.top}
+	var top *pair
+	readPair := im.readPair
+	if im.Restore != nil {
+		top = im.Restore.pairs(im.Delete)
+		readPair = im.readRecordPair
+	} else {
+		top = &pair{path: im.Root, source: im.Source.top}
+	}
 	for level := []*pair{top}; len(level) > 0; {
 		below, err := subtree.Parallel(ctx, level, func(ctx context.Context, p *pair) ([]*pair, error) {
-			err := im.readPair(ctx, p)
+			err := readPair(ctx, p)
+			if im.Restore != nil && p.live == nil && !p.hidden { // its children are missing too
+				return nil, err
+			}
 			return p.children, err
 		})
 		if err != nil {
@@ -97,7 +133,9 @@ func (e *entry) hasExcluded(name string) (found bool) {
 
 // addReads adds the nodes of a subtree to a review.
 func (p *pair) addReads(r *subtree.Review) {
-	r.AddRead(p.path, p.live)
+	if p.record == nil || !p.record.Above {
+		r.AddRead(p.path, p.live)
+	}
 	for _, child := range p.children {
 		child.addReads(r)
 	}

@@ -3,6 +3,7 @@ package dirimport
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
@@ -22,6 +23,11 @@ func (im *Import) review(ctx context.Context, plan *Plan, top *pair) error {
 		return nil
 	}
 	for _, c := range plan.Changes {
+		if c.Do == counter { // it replaces nothing
+			_, wants := c.node.sequences()
+			r.AddWrite(fmt.Sprint(c.Do, wants), nil, c.ops())
+			continue
+		}
 		r.AddWrite(c.Do, c.node.live, c.ops())
 		r.AddRead(c.Path, c.node.live)
 	}
@@ -58,11 +64,15 @@ func (im *Import) reviewParents(ctx context.Context, plan *Plan, r *subtree.Revi
 		return err
 	}
 	canCheck := len(checks) > 0 && im.Reviewed != "" && im.checksStats(ctx)
+	changesACL := make(map[string]bool)
+	for _, c := range plan.opening {
+		changesACL[c.Path] = true
+	}
 	for _, check := range checks {
 		if check.Stat != nil {
 			r.AddParent(*check.Stat)
 		}
-		if check.Stat != nil && canCheck {
+		if check.Stat != nil && canCheck && !changesACL[check.Path] {
 			plan.aclChecks = append(plan.aclChecks, check)
 		}
 	}

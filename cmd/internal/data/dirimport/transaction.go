@@ -33,10 +33,13 @@ func (t transaction) parts(yield func([]sdk.Op, *Change) bool) {
 	}
 	exists := map[*Change]bool{nil: true}
 	for _, c := range t.changes {
-		if !exists[c.parent] && !yield([]sdk.Op{{Kind: sdk.OpCheck, Path: c.parent.Path, Version: sdk.AnyVersion}}, c) || !yield(c.ops(), c) {
+		checksParent := !exists[c.parent] && c.node.record == nil // the client of a restore may be unable to read the parent
+		if checksParent && !yield([]sdk.Op{{Kind: sdk.OpCheck, Path: c.parent.Path, Version: sdk.AnyVersion}}, c) || !yield(c.ops(), c) {
 			return
 		}
-		exists[c], exists[c.parent] = true, true
+		if c.node.record == nil {
+			exists[c], exists[c.parent] = true, true
+		}
 	}
 }
 
@@ -61,26 +64,87 @@ func (t transaction) size() (size int) {
 
 // sizeOf estimates the bytes of a request.
 func sizeOf(ops []sdk.Op) int {
-	const header = 40
-	return (&sdk.Op{Ops: ops}).Size() + header*len(ops)
+	const header, aclEntry = 40, 12
+	size := 0
+	for i := range ops {
+		size += header + ops[i].Size() + aclEntry*len(ops[i].ACL)
+	}
+	return size
+}
+
+// outcome says whether the server has applied a write.
+type outcome uint8
+
+const (
+	notApplied outcome = iota
+	unknownOutcome
+	wasApplied
+)
+
+// noteOutcome records the result of the real transaction in its changes.
+func (t transaction) noteOutcome(err error) {
+	for _, c := range t.changes {
+		c.applied = err == nil
+		switch {
+		case c.Do == counter: // the data of its node may be refused
+		case err == nil:
+			c.node.written = wasApplied
+		case errors.Is(err, client.ErrUnknownOutcome):
+			c.node.written = max(c.node.written, unknownOutcome)
+		}
+	}
+}
+
+// isLargestSet reports whether a transaction is one set of a restore that may exceed the server's limit only as a multi.
+func (t transaction) isLargestSet() bool {
+	if len(t.guards) > 0 || len(t.changes) != 1 {
+		return false
+	}
+	c := t.changes[0]
+	return c.Do == set && c.node.record != nil && len(c.data) > batching.Bytes && fitsAlone(c.Path, c.data)
 }
 
 // send applies a transaction, or lets the server judge it in a trial that changes nothing. With an error, it returns the
 // change that has caused it, if there is one.
 func (im *Import) send(ctx context.Context, t transaction, trial bool) (*Change, error) {
+	c, err := im.request(ctx, t, trial)
+	if !trial {
+		t.noteOutcome(err)
+	} else if errors.Is(err, batching.ErrTooLarge) && t.isLargestSet() {
+		return nil, nil
+	}
+	return c, err
+}
+
+var errBeyondAnyLimit = fmt.Errorf("%w: no server accepts more than 64 MiB", batching.ErrTooLarge)
+
+func (im *Import) request(ctx context.Context, t transaction, trial bool) (*Change, error) {
 	ops, owners := t.ops()
 	if trial {
 		ops = append(ops, subtree.EndOfTrial(im.DryRun))
 	}
 	size := sizeOf(ops)
 	if size > wire.HighestFrameLimit {
-		return nil, fmt.Errorf("%w: no server accepts more than 64 MiB", batching.ErrTooLarge)
+		return nil, errBeyondAnyLimit
+	}
+	request := sdk.Op{Kind: sdk.OpMulti, Ops: ops}
+	if !trial && t.isLargestSet() {
+		request = ops[0]
 	}
 	var result sdk.Result
-	err := timeout.Step(ctx, func(ctx context.Context) (err error) {
-		result, err = im.Client.Do(ctx, sdk.Op{Kind: sdk.OpMulti, Ops: ops})
+	do := func(ctx context.Context) (err error) {
+		result, err = im.Client.Do(ctx, request)
 		return err
-	})
+	}
+	var err error
+	if len(t.changes) > 0 && t.changes[0].stage() == ruleStage { // the server waits for a compiler
+		err = do(ctx)
+	} else {
+		err = timeout.Step(ctx, do)
+	}
+	if request.Kind != sdk.OpMulti {
+		return owners[0], err
+	}
 	at := slices.IndexFunc(result.Multi, func(r sdk.OpResult) bool { return r.Code != sdk.OK })
 	switch {
 	case result.Refusal != nil:

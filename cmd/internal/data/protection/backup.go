@@ -98,6 +98,7 @@ func addSpace(ctx context.Context, c Session, space access.Space, nodes []subtre
 	}
 	for _, n := range missing {
 		n.Above = false
+		n.Provisional = true
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func OfExport(ctx context.Context, c Session, export *subtree.Export) ([]Guard, 
 
 // Lost compares the protection that the nodes of a file or a backup had with what the client finds in the cluster. It warns
 // of each missing guard, except for a space that the new readers name. Planned spaces count as present.
-func Lost(ctx context.Context, c Session, guards []Guard, copies []subtree.Copied, planned ...access.Space) (r Readers, err error) {
+func Lost(ctx context.Context, c Session, guards []Guard, copies []Copied, planned ...access.Space) (r Readers, err error) {
 	var before rights
 	var paths []string
 	for _, g := range guards {
@@ -47,7 +47,7 @@ func Lost(ctx context.Context, c Session, guards []Guard, copies []subtree.Copie
 		}
 	}
 	s.spaces = append(s.spaces, planned...)
-	r, err = r.compare(ctx, nil, c, before, rights{spaces: s.spaces}, copies)
+	r, err = r.compare(ctx, nil, c, before, rights{caller: s.caller, spaces: s.spaces, lacksKeys: !s.isGrove}, copies)
 	for _, g := range guards {
 		if !s.has(g) && (g.Kind != kindSpace || len(r.Exposed) == 0) {
 			r.Warnings = append(r.Warnings, g.warning())
@@ -66,11 +66,13 @@ func readSettings(ctx context.Context, c Session, paths []string) (*settings, er
 	if err != nil || !cluster.TellsKinds() { // ZooKeeper must get no reconfig
 		return s, err
 	}
+	s.isGrove = true
 	if s.encrypted, err = Encrypts(ctx, c); err != nil {
 		return nil, err
 	}
 	return s, ask(ctx, func(ctx context.Context) error {
-		_, spaces, err := listSpaces(ctx, c)
+		caller, spaces, err := listSpaces(ctx, c)
+		s.caller = caller
 		s.addSpaces(spaces)
 		return err
 	})

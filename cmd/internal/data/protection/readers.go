@@ -8,11 +8,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
+
+// Copied describes a node whose data gets to another place, or gets another ACL.
+type Copied struct {
+	From, To       string
+	FromACL, ToACL []sdk.ACL // ToACL is nil if the client may not see it
+	Empty          bool      // the node has no data to expose
+	Moved          bool      // the copy replaces the original
+}
 
 // Readers says who can read copied data, and could not read its original. Each element is a sentence.
 type Readers struct {
@@ -28,11 +35,17 @@ func (r Readers) Refusal(allowed bool, option string) error {
 	if allowed || len(r.Exposed) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s; %s accepts that", strings.Join(r.Exposed[:min(len(r.Exposed), 5)], "; "), option)
+	return NewReadersError(fmt.Sprintf("%s; %s accepts that", strings.Join(r.Exposed[:min(len(r.Exposed), 5)], "; "), option))
 }
 
+// NewReadersError is the text of a refusal to expose data.
+type NewReadersError string
+
+// Error returns the text.
+func (e NewReadersError) Error() string { return string(e) }
+
 // NewReaders compares who may read some nodes and their copies. The two sessions are equal within one cluster.
-func NewReaders(ctx context.Context, from, to Session, copies []subtree.Copied) (r Readers, err error) {
+func NewReaders(ctx context.Context, from, to Session, copies []Copied) (r Readers, err error) {
 	if len(copies) == 0 {
 		return r, nil
 	}
@@ -49,18 +62,25 @@ func NewReaders(ctx context.Context, from, to Session, copies []subtree.Copied) 
 }
 
 // compare adds the new readers of copies. from is nil for the nodes of a file, which keep their paths.
-func (r Readers) compare(ctx context.Context, from, to Session, before, after rights, copies []subtree.Copied) (Readers, error) {
+func (r Readers) compare(ctx context.Context, from, to Session, before, after rights, copies []Copied) (Readers, error) {
 	fromKeys, toKeys := keyRoots{c: from, nodes: map[string]ancestor{}}, keyRoots{c: to, nodes: map[string]ancestor{}}
 	const etcdClients, unchecked, noKey = "etcd's clients, some of which ignore ACLs", "unchecked", "no key"
 	told := make(map[string]bool)
-	tell := func(list *[]string, who string, c subtree.Copied) { // once for each reader
+	tell := func(list *[]string, who string, c Copied) { // once for each reader
 		if !told[who] {
 			told[who] = true
 			place := strings.TrimSuffix(" at "+c.To, " at "+c.From)
 			*list = append(*list, fmt.Sprintf("the data of %s gets new readers%s: %s", c.From, place, who))
 		}
 	}
+	known := knownReaders{c: from, before: before, writer: after.caller, below: make(map[sdk.Identity]string)}
+	if from != to { // the same name in another cluster is another account
+		known.c = nil
+	}
 	for _, c := range copies {
+		if c.Empty {
+			continue
+		}
 		for _, entry := range c.ToACL {
 			if entry.Perms&sdk.PermRead != 0 && entry.Scheme != "auth" && !Admits(c.FromACL, entry) { // auth is the writer
 				tell(&r.Exposed, entry.Scheme+":"+entry.Shown().ID, c)
@@ -83,7 +103,13 @@ func (r Readers) compare(ctx context.Context, from, to Session, before, after ri
 				tell(&r.Exposed, "the owners of the space "+into.Name, c)
 			}
 		case space.Name != after.spaceOf(c.To).Name:
-			tell(&r.Exposed, "users outside the space "+space.Name, c)
+			outsiders := "users outside the space " + space.Name
+			if told[outsiders] {
+				break
+			}
+			if after.spaceOf(c.To).Name != "" || known.lacksAReader(ctx, c) || !after.lacksKeys && toKeys.above(ctx, c.To) != "" {
+				tell(&r.Exposed, outsiders, c)
+			}
 		case from != to, told[unchecked]:
 		case space.ForKeys || !before.caller.Admin && !slices.Contains(before.caller.Owns, space.Name):
 			told[unchecked] = true
@@ -96,7 +122,15 @@ func (r Readers) compare(ctx context.Context, from, to Session, before, after ri
 			}
 		}
 	}
-	return r, cmp.Or(fromKeys.err, toKeys.err)
+	if i := slices.IndexFunc(copies, func(c Copied) bool { return opensToWriters(c, before, after) }); i >= 0 {
+		text := fmt.Sprintf("the ACL of %s lets every client write there, and no space restricts that", copies[i].To)
+		if from == nil { // the nodes of a file bring that ACL, and may be on their way to a cluster without spaces
+			r.Warnings = append(r.Warnings, text)
+		} else {
+			r.Exposed = append(r.Exposed, text)
+		}
+	}
+	return r, cmp.Or(fromKeys.err, toKeys.err, known.err)
 }
 
 // keyRoots finds the roots of etcd's keys in a cluster. It reads each node at most once.
@@ -213,6 +247,8 @@ type rights struct {
 	caller access.Caller
 	spaces []access.Space
 	roles  []access.Role
+
+	lacksKeys bool // the cluster is ZooKeeper, and so has no keys of etcd
 }
 
 func readRights(ctx context.Context, c Session) (r rights, err error) {

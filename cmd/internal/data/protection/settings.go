@@ -28,6 +28,9 @@ type settings struct {
 	quotas    map[string]string   // the limits by their paths
 	rules     map[string]patterns // of the rules that refuse writes, by their names
 	encrypted bool
+
+	caller  access.Caller // the client that has read the settings of a cluster
+	isGrove bool
 }
 
 func newSettings(paths []string) *settings {

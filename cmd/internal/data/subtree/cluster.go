@@ -1,6 +1,7 @@
 package subtree
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -71,6 +72,9 @@ func (n *Live) IsTransient() bool {
 	return n.Stat.EphemeralOwner != 0 || n.Lease != 0 && n.Stat.NumChildren == 0
 }
 
+// SameData reports whether two nodes have the same data. Null data differs from empty data.
+func SameData(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
+
 // ShareData makes the node refer to data if that equals its own, so that the memory holds the bytes once.
 func (n *Live) ShareData(data []byte) {
 	if SameData(n.Data, data) {
@@ -115,20 +119,14 @@ func cloneACL(acl []sdk.ACL) []sdk.ACL {
 	return acl
 }
 
-// send makes one write, and returns the results of a multi. A write of a rule waits for a compiler, so it has no timeout.
-func (c *Cluster) send(ctx context.Context, ops []sdk.Op, slow bool) (results []sdk.OpResult, err error) {
-	write := func(ctx context.Context) error {
-		if len(ops) == 1 && ops[0].Kind.Writes() { // a multi is longer, and the node may be of the largest size
+// send makes one write.
+func (c *Cluster) send(ctx context.Context, ops []sdk.Op) error {
+	return timeout.Step(ctx, func(ctx context.Context) (err error) {
+		if len(ops) == 1 {
 			_, err = c.client.Do(ctx, ops[0])
 		} else {
-			results, err = c.client.Multi(ctx, ops...)
+			_, err = c.client.Multi(ctx, ops...)
 		}
 		return err
-	}
-	if slow {
-		err = write(ctx)
-	} else {
-		err = timeout.Step(ctx, write)
-	}
-	return results, err
+	})
 }

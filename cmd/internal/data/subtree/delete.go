@@ -42,8 +42,7 @@ func DeleteAtOnce(ctx context.Context, c Session, root string) error {
 	attempts := 0
 	err = retry.IfLost(ctx, func() error {
 		attempts++
-		_, err := cluster.send(ctx, []sdk.Op{{Kind: sdk.OpDeleteTree, Path: root}}, false)
-		return err
+		return cluster.send(ctx, []sdk.Op{{Kind: sdk.OpDeleteTree, Path: root}})
 	})
 	switch {
 	case errors.Is(err, sdk.CodeNoNode) && attempts > 1: // the attempt without a reply has deleted it
@@ -70,7 +69,7 @@ func (c *Cluster) deleteByMulti(ctx context.Context, root string) error {
 		if size > maxDeleteBytes {
 			break
 		}
-		_, err = c.send(ctx, ops, false)
+		err = c.send(ctx, ops)
 		if c.ExceedsLimit(err) {
 			break
 		}

@@ -72,7 +72,7 @@ func (c *Cluster) ExportOf(ctx context.Context, s *Snapshot, withoutACL bool) (*
 		if n != nil && n.IsTransient() {
 			export.Ephemerals = append(export.Ephemerals, paths[i])
 		} else if n != nil {
-			node, err := exported(paths[i], n, withoutACL || open[paths[i]] && open[parentOf(paths[i])], implied[paths[i]])
+			node, err := exported(paths[i], n, withoutACL || open[paths[i]] && open[ParentOf(paths[i])], implied[paths[i]])
 			if err != nil {
 				return nil, err
 			}
@@ -85,13 +85,13 @@ func (c *Cluster) ExportOf(ctx context.Context, s *Snapshot, withoutACL bool) (*
 // openNodes returns the paths that have the open ACL, in a subtree and directly above it. A file needs no ACL for an open
 // node below an open parent.
 func (c *Cluster) openNodes(ctx context.Context, root string, paths []string, live []*Live) (map[string]bool, error) {
-	open, above := make(map[string]bool), cmp.Or(parentOf(root), "/")
+	open, above := make(map[string]bool), cmp.Or(ParentOf(root), "/")
 	for i, n := range live {
-		open[paths[i]] = n != nil && isOpen(n.ACL)
+		open[paths[i]] = n != nil && IsOpen(n.ACL)
 	}
 	return open, timeout.Step(ctx, func(ctx context.Context) error {
 		acl, _, err := c.client.GetACL(ctx, above)
-		if open[above] = isOpen(acl); errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
+		if open[above] = IsOpen(acl); errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
 			return nil
 		}
 		return err
@@ -130,7 +130,7 @@ func (e *Export) MovedTo(root string) ([]Node, error) {
 		if nodes[i], err = n.decode(); err != nil {
 			return nil, fmt.Errorf("%s: %w", n.Path, err)
 		}
-		if n.Path == root && isOpen(nodes[i].ACL) { // the new place decides
+		if n.Path == root && IsOpen(nodes[i].ACL) { // the new place decides
 			nodes[i].ACL = nil
 		}
 	}

@@ -47,7 +47,7 @@ type importFile struct {
 // ErrTooLarge says that the nodes of a copy have more bytes than the caller allows.
 var ErrTooLarge = errors.New("the nodes are too large")
 
-// ParseFile reads a file of 'grove export', and adds all parents of its nodes, as [Cluster.Plan] takes them. A limit above
+// ParseFile reads a file of 'grove export', and adds all parents of its nodes, as a [Copy] has them. A limit above
 // 0 bounds the bytes of their paths and data.
 func ParseFile(name string, from io.Reader, limit int) (File, error) {
 	file, err := parseExport(name, from, limit, pieceBytes)

@@ -19,8 +19,9 @@ type Node struct {
 	ACL  []sdk.ACL // nil: a new node gets the ACL of its parent, and an existing one keeps its ACL
 	sdk.Attributes
 
-	Above    bool   // the node is only a parent of the subtree: it is created if it is missing, and otherwise stays as it is
-	Fallback []byte // if not nil, it replaces Data when a validator refuses the create
+	Above       bool // the node is only a parent of the subtree: it is created if it is missing, and otherwise stays as it is
+	Implied     bool // the original does not list this parent, so its data and ACL are unknown
+	Provisional bool // the server has just created the node for a restored space, so its present ACL protects nothing
 
 	Spaces map[string]string // the names of the spaces of the whole copy by their roots, if a file records them in this node
 }
@@ -66,8 +67,8 @@ func SequenceAfter(path string) int64 {
 	return int64(number) + 1
 }
 
-// parentOf returns the path of the parent, which is "" for the root.
-func parentOf(path string) string {
+// ParentOf returns the path of the parent, which is "" for the root.
+func ParentOf(path string) string {
 	if path == "/" {
 		return ""
 	}
@@ -93,8 +94,8 @@ func WithParents(nodes []Node, limit int) ([]Node, error) {
 		index[nodes[i].Path] = i
 	}
 	for _, node := range nodes { // only those of the copy
-		private := node.ACL != nil && !isOpen(node.ACL)
-		for path := parentOf(node.Path); path != ""; path = parentOf(path) {
+		private := node.ACL != nil && !IsOpen(node.ACL)
+		for path := ParentOf(node.Path); path != ""; path = ParentOf(path) {
 			i, known := index[path]
 			if known && (!nodes[i].Above || nodes[i].ACL != nil || !private) {
 				break
@@ -106,7 +107,7 @@ func WithParents(nodes []Node, limit int) ([]Node, error) {
 					return nil, ErrTooDeep
 				}
 				i, index[path] = len(nodes), len(nodes)
-				nodes = append(nodes, Node{Path: path, Above: true, Fallback: []byte("{}"), Attributes: sdk.Attributes{Sequence: SequenceUnknown}})
+				nodes = append(nodes, Node{Path: path, Above: true, Implied: true, Attributes: sdk.Attributes{Sequence: SequenceUnknown}})
 			}
 			if private {
 				nodes[i].ACL = node.ACL
@@ -117,9 +118,18 @@ func WithParents(nodes []Node, limit int) ([]Node, error) {
 	return nodes, nil
 }
 
-// Copy holds the nodes of a subtree, and how to write them.
+// Copy holds the nodes of a subtree from a file or a backup.
 type Copy struct {
-	Options
-	Nodes      []Node
+	Nodes      []Node   // with all parents up to /, each after its parent
 	Ephemerals []string // that the original has, and Nodes has not
+
+	Exact bool     // the copy has the kind of every node
+	Root  string   // if set, the copy has all nodes that the original had below this path
+	Skip  []string // subtrees of which the copy says nothing
 }
+
+// ExistsError is the path of a node that exists, although the caller allows only new nodes.
+type ExistsError string
+
+// Error names the node.
+func (e ExistsError) Error() string { return string(e) + " exists" }

@@ -16,6 +16,11 @@ import (
 // maxReads limits how often a subtree is read again because other clients have changed it.
 const maxReads = 8
 
+const (
+	batchBytes = 512 << 10 // of a request for several nodes, together with its reply
+	opBytes    = 100       // at most, of one read in it beside the path and the data
+)
+
 // maxChangedBytes limits the request for the nodes that keep changing, together with its reply. A server accepts 1 MiB.
 const maxChangedBytes = 2*batchBytes - 1024
 
@@ -146,7 +151,7 @@ func (c *Cluster) confirm(ctx context.Context, s *Snapshot, onlyRoot bool, chang
 			continue
 		}
 		if n.IsTransient() {
-			busy[parentOf(s.Paths[i])] = true
+			busy[ParentOf(s.Paths[i])] = true
 			continue
 		}
 		size += opBytes + len(s.Paths[i]) + len(n.Data)
@@ -154,7 +159,7 @@ func (c *Cluster) confirm(ctx context.Context, s *Snapshot, onlyRoot bool, chang
 			batches, size = append(batches, nil), opBytes+len(s.Paths[i])+len(n.Data)
 		}
 		batches[len(batches)-1] = append(batches[len(batches)-1], i)
-		children[parentOf(s.Paths[i])]++
+		children[ParentOf(s.Paths[i])]++
 	}
 	for number, batch := range batches {
 		ops := make([]sdk.Op, len(batch))

@@ -86,6 +86,7 @@ func newImport(options http.PlanOptions) *dirimport.Import {
 
 // inOptions replaces the flags in a message with the options of the API.
 var inOptions = strings.NewReplacer(protection.AllowFlag, "the option allow_new_readers", "--delete", "the option delete",
+	"--overwrite", "the option overwrite",
 	"; --parents creates the missing parents", "", "--split allows", "the option split allows",
 	rollback.PartialFlag, "the option partial")
 
@@ -111,7 +112,7 @@ func answer(plan *dirimport.Plan, dryRun bool, err error) (*http.Plan, error) {
 	shown := &http.Plan{Steps: make([]http.Step, len(plan.Changes)), Fingerprint: plan.ID, Warnings: plan.Notices}
 	room := maxCompared
 	for i, c := range plan.Changes {
-		shown.Steps[i] = http.Step{Do: c.Do, Path: c.Path}
+		shown.Steps[i] = http.Step{Do: c.Do, Path: c.Path, Note: c.Explain()}
 		if c.Rule != "" {
 			shown.Steps[i].Note = "refused by " + c.Rule + ": " + c.Reason
 		}

@@ -6,23 +6,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/grove-coordination/grove/adapters/http"
-	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 )
 
 // maxCompared limits the bytes of old and new data in the answer to a dry run.
 const maxCompared = 1 << 20
-
-// stepsOf converts the steps of a plan. For a preview it adds what they overwrite: the texts, or else their sizes.
-func stepsOf(plan *subtree.Plan, preview bool) []http.Step {
-	steps, room := make([]http.Step, len(plan.Steps)), maxCompared
-	for i, step := range plan.Steps {
-		steps[i] = http.Step{Do: step.Do, Path: step.Path, Note: step.Explain()}
-		if before, after, overwrites := step.Overwrites(); overwrites && preview {
-			room -= compare(&steps[i], before, after, room)
-		}
-	}
-	return steps
-}
 
 // compare gives a step the texts that it overwrites and writes if they fit the room, or else their sizes. It returns the
 // room that they take.

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/http"
+	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
@@ -125,55 +126,42 @@ func (Subtrees) Import(ctx context.Context, c http.Caller, text []byte, options 
 	if len(file.Nodes) > maxNodes+sdk.MaxPutParents { // the largest export fits with its parents
 		return nil, errTooLarge
 	}
-	cluster, err := open(ctx, c)
-	if err != nil {
-		return nil, err
+	im := newImport(options.PlanOptions)
+	im.Client = &lister{session: session{caller: c}, limit: maxNodes}
+	im.OnlyNew = !options.Overwrite
+	im.Overwrite = options.Overwrite
+	im.MaxBytes = 0 // the size of the file and the number of its nodes bound the plan
+	im.Restore = &dirimport.Restore{
+		Copy: subtree.Copy{Nodes: file.Nodes}, Logins: c.Credentials(), Guards: protection.OfFile(file), AllowNewReaders: options.AllowNewReaders,
 	}
-	plan, err := cluster.Plan(ctx, file.Nodes, subtree.Options{OnlyNew: !options.Overwrite, Guarded: true, KeepPrivate: true})
-	if err != nil {
+	plan, err := im.Run(ctx)
+	if plan == nil {
 		return nil, explain(err)
 	}
-	review := plan.Review()
-	shown := &http.Plan{Steps: stepsOf(plan, options.DryRun), Fingerprint: review.ID()}
-	if options.Fingerprint != nil {
-		if err := review.Check(*options.Fingerprint); err != nil {
-			return nil, explain(err)
+	plan.Notices = slices.Concat(plan.Unprotected, plan.Notices)
+	for _, c := range plan.Conflicts {
+		plan.Notices = append(plan.Notices, "the import undoes a change by hand: "+c.String())
+	}
+	plan.Applied = 0 // the error has the count already
+	return answer(plan, im.DryRun, explainImport(plan, err))
+}
+
+// explainImport adds to the error of an import all refusals but the first, or else reports what the import has left undone.
+func explainImport(plan *dirimport.Plan, err error) error {
+	var refusals []string
+	for _, c := range plan.Changes {
+		if c.Rule != "" {
+			refusals = append(refusals, c.Refusal())
 		}
 	}
-	readers, err := protection.Lost(ctx, &session{caller: c}, protection.OfFile(file), plan.Copies)
-	if err != nil {
-		return nil, explain(err)
+	_, exposes := errors.AsType[protection.NewReadersError](err)
+	switch {
+	case exposes:
+		return codedError{err, sdk.CodeBadArguments}
+	case len(refusals) > 1:
+		return fmt.Errorf("%w; %s", err, strings.Join(refusals[1:], "; "))
+	case err == nil && len(plan.Unfinished) > 0:
+		return fmt.Errorf("incomplete: %s", strings.Join(plan.Unfinished[:min(len(plan.Unfinished), 10)], "; "))
 	}
-	switch err = readers.Refusal(options.AllowNewReaders, "the option allow_new_readers"); {
-	case err != nil:
-		err, readers.Exposed = codedError{err, sdk.CodeBadArguments}, nil
-	case options.DryRun:
-		err = plan.Try(ctx)
-	default:
-		err = plan.Write(ctx)
-	}
-	if errors.Is(err, sdk.CodeBadVersion) {
-		err = fmt.Errorf("another client has changed a node meanwhile, which keeps that change; %w", err)
-	}
-	if len(plan.Refused) > 1 {
-		var others []string
-		for _, refused := range plan.Refused[1:] {
-			others = append(others, refused.String())
-		}
-		err = fmt.Errorf("%w; %s", err, strings.Join(others, "; "))
-	}
-	if err == nil && len(plan.Unfinished) > 0 {
-		err = fmt.Errorf("incomplete: %s", strings.Join(plan.Unfinished[:min(len(plan.Unfinished), 10)], "; "))
-	}
-	if err != nil && !options.DryRun {
-		return nil, err
-	}
-	shown.Warnings = slices.Concat(readers.Exposed, readers.Warnings, plan.Warnings)
-	if err != nil {
-		shown.Problem = err.Error()
-	}
-	if plan.Untried > 0 {
-		shown.Warnings = append(shown.Warnings, fmt.Sprintf("changes that the server cannot judge before it has made others: %d", plan.Untried))
-	}
-	return shown, nil
+	return err
 }
