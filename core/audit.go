@@ -34,6 +34,8 @@ type Audited struct {
 
 	Frontend string // the plugin through which the client came; "" for a built-in frontend
 
+	Note *sdk.Note // of the write or the request; may be nil
+
 	Ended []string // instead of Op: the ephemeral nodes that were deleted with the session
 
 	// Cause is set instead of an Op when the server has deleted nodes: leaseExpired or leaseRevoked, with the id in Op.Lease,
@@ -97,6 +99,7 @@ func claimed(who []sdk.Identity, plugin string, isSuper func(sdk.Identity) bool)
 func (audit auditor) write(t *txn.Txn, reply *sdk.Message) {
 	if audit != nil && isAudited(t.Op.Kind) && (t.Op.Kind != sdk.OpKeys || reply.Code != sdk.OK) {
 		a := &Audited{Session: t.Session, Who: t.Identities, Op: withoutData(keys.Blamed(&t.Op, reply.Result.Path)), Reply: *reply}
+		a.Note = t.Op.Note.Clone()
 		makePlain(&a.Op, &reply.Result.Stat)
 		for i := range reply.Result.Multi {
 			makePlain(&a.Op.Ops[i], &reply.Result.Multi[i].Stat)
@@ -115,6 +118,7 @@ func makePlain(op *sdk.Op, changed *sdk.Stat) {
 // keys reports the puts and deletes that have taken effect in a transaction on keys, and several of them as a multi.
 func (audit auditor) keys(t *txn.Txn, zxid int64, effects []tree.Effect) {
 	a := &Audited{Session: t.Session, Who: t.Identities, Op: sdk.Op{Kind: sdk.OpMulti}, Reply: sdk.Message{Zxid: zxid}}
+	a.Note = t.Op.Note.Clone()
 	for e := range tree.All(effects) {
 		switch {
 		case e.Counted == nil: // a parent
@@ -147,6 +151,7 @@ func (audit auditor) refusal(session int64, plugin string, who []sdk.Identity, o
 	fsm.ClonePaths(&copied) // op is lent
 	ownACL(&copied)
 	a := &Audited{Session: session, Frontend: plugin, Who: who, Op: copied, Reply: sdk.Message{Code: refusal.Code}, Reason: refusal.Reason}
+	a.Note = validNote(op.Note)
 	if a.Validator = refusal.Validator; a.Validator != "" || refusal.Private {
 		a.Reason = hiddenReason
 	}
@@ -158,9 +163,17 @@ func (audit auditor) operator(o control.Outcome) {
 	if audit != nil {
 		audit(&Audited{
 			Session: o.By.Session, Who: o.By.Identities, Op: sdk.Op{Kind: o.Carrier}, Reply: sdk.Message{Zxid: o.Zxid, Code: o.Code},
-			Reason: o.Failure, Operation: o.Operation, Request: o.Details,
+			Reason: o.Failure, Operation: o.Operation, Request: o.Details, Note: validNote(&sdk.Note{Message: o.By.Message}),
 		})
 	}
+}
+
+// validNote returns a copy of a note, or nil. A request can be refused before the server has checked its note.
+func validNote(note *sdk.Note) *sdk.Note {
+	if note == nil || note.Validate() != nil {
+		return nil
+	}
+	return note.Clone()
 }
 
 // ownACL gives an operation a copy of its ACL.
@@ -174,11 +187,11 @@ func ownACL(op *sdk.Op) {
 	}
 }
 
-// withoutData copies an operation, and leaves out data, members and keys, which may be large.
+// withoutData copies an operation, and leaves out its note, and its data, members and keys, which may be large.
 func withoutData(op *sdk.Op) sdk.Op {
 	copied := *op
 	copied.Data, copied.Members, copied.Keys = nil, nil, nil
-	copied.Note = op.Note.Clone()
+	copied.Note = nil
 	copied.Ops = make([]sdk.Op, len(op.Ops))
 	for i := range op.Ops {
 		copied.Ops[i] = withoutData(&op.Ops[i])
@@ -309,6 +322,7 @@ func (e *endAuditor) nodes(notice fsm.Notice) {
 	switch t := notice.Record; {
 	case notice.Kind == fsm.LeaseRevoked:
 		a.Cause, a.Op.Lease, a.Session = "leaseRevoked", t.Op.Lease, t.Session
+		a.Note = t.Op.Note.Clone()
 		a.Who, own = e.connections.client(t.Session)
 	case t.Kind == txn.Discard:
 		a.Cause = "moduleUnused"

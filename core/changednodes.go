@@ -174,6 +174,9 @@ func (c *changedNodes) addTransaction(s *fsm.State, t sdk.Transaction, aclOf acl
 		c.reply.Hidden = true
 	}
 	listed, bytes := ChangedTransaction{Zxid: t.Zxid, Time: t.Time, Changes: []control.NodeChange{}}, 0
+	if t.Note != nil {
+		listed.Note = *t.Note.Clone() // a note from the files would keep its whole block in memory
+	}
 	for i := range t.Changes {
 		change := &t.Changes[i]
 		if change.Owner != 0 || !sdk.Below(change.Path, c.request.Path) {

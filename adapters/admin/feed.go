@@ -94,6 +94,15 @@ type transaction struct {
 	Time    int64    `json:"time"` // milliseconds since the Unix epoch
 	Session int64    `json:"session"`
 	Changes []change `json:"changes"`
+	note
+}
+
+// note has the fields of an sdk.Note.
+type note struct {
+	Message string     `json:"message,omitempty"`
+	Marker  sdk.Marker `json:"marker,omitempty"`
+	Reverts int64      `json:"reverts,omitempty"`
+	BackTo  int64      `json:"back_to,omitempty"`
 }
 
 type change struct {
@@ -106,6 +115,9 @@ type change struct {
 
 func lineOf(t *sdk.Transaction) transaction {
 	line := transaction{Zxid: t.Zxid, Time: t.Time, Session: t.Session}
+	if t.Note != nil {
+		line.note = note(*t.Note)
+	}
 	for _, c := range t.Changes {
 		line.Changes = append(line.Changes, change{c.Kind.String(), c.Path, c.Data, c.Version, c.Owner})
 	}

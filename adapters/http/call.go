@@ -112,6 +112,9 @@ func (c *call) refused(m *sdk.Message) error {
 	if isTooLarge(r) {
 		return errTooLarge(r.Reason)
 	}
+	if r.Validator == "" && r.Code == sdk.CodeBadArguments && c.lacksMessageLevel() {
+		return bad("%s", r.Reason)
+	}
 	o, message := outcomes[r.Code], r.Path+": refused by the validator "+cmp.Or(r.Validator, path.Base(r.Path))+": "+r.Reason
 	ownCheck := r.Validator == "" && (r.Code == sdk.CodeNoAuth || r.Code == sdk.CodeQuotaExceeded)
 	if ownCheck {

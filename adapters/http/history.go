@@ -77,12 +77,13 @@ type past struct {
 	From    string   `json:"from,omitempty"`
 	Session string   `json:"session,omitempty"`
 	Size    int      `json:"size"`
+	Note
 }
 
 func pastOf(change history.Change) past {
 	p := past{
 		Number: change.Number, Zxid: change.Zxid, Time: change.Time, Kind: change.Kind.String(), Version: change.Version,
-		Who: append([]string{}, change.Who...), From: change.From, Size: len(change.Data),
+		Who: append([]string{}, change.Who...), From: change.From, Size: len(change.Data), Note: Note(change.Note),
 	}
 	if change.Session != 0 {
 		p.Session = sessionID(change.Session)

@@ -38,14 +38,14 @@ func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving context.Con
 	snapshots, shared := places.New(maxSnapshots, "snapshots"), newCallers(serving, host, cfg, false)
 	return &router{
 		sites: cfg.Hosts, logins: logins,
-		routes: linearizable(slices.Concat(
+		routes: takingMessages(linearizable(slices.Concat(
 			nodes{}.routes(), watches{host, snapshots}.routes(), locks{sessions}.routes(), histories{}.routes(),
 			subtrees{cfg.Subtrees}.routes(), keys{host, cfg.KeyRoot}.routes(), sessions.routes(), logins.routes(),
 			users{places.New(1, "changes of passwords")}.routes(), roles{}.routes(), tokens{}.routes(), spaces{}.routes(),
 			rules{cfg.Validators, cfg.ValidatorsAt, cfg.ClusterDenials, cfg.DenialCounts, cfg.RuleTotals, cfg.Rules}.routes(), consumers{cfg.Consumers}.routes(),
 			members{host, cfg.Doctor, cfg.Counters, cfg.Frontends}.routes(), []route{{"GET /v1/openapi.json", "*", plain, describe}},
 			useList{cfg.Uses}.routes(),
-		)),
+		))),
 		places: map[class]*places.Pool{
 			plain: places.New(maxRequests, "requests"), renewing: places.New(maxRequests, "renewals"),
 			releasing: places.New(maxRequests, "releases"), streaming: places.New(maxWatches, "watches"),
@@ -190,7 +190,10 @@ func (h *router) accept(c *call, route route) error {
 	if route.parameters == "*" {
 		return nil
 	}
-	return c.query.read(c.r.URL.RawQuery, strings.Fields(route.parameters))
+	if err := c.query.read(c.r.URL.RawQuery, strings.Fields(route.parameters)); err != nil {
+		return err
+	}
+	return c.attachMessage()
 }
 
 // answerFunc answers a request. It returns the body of the answer, which is sent as JSON, or nil if it has sent one.

@@ -136,7 +136,7 @@ func (h *sessions) endSession(c *call) (any, error) {
 	}
 	var by sdk.Operator
 	err = c.as(func(s *caller) error {
-		by = sdk.Operator{Session: s.session.Info().ID, Identities: s.proved}
+		by = sdk.Operator{Session: s.session.Info().ID, Identities: s.proved, Message: c.query.Get("message")}
 		_, err := s.ask(c.ctx, &sdk.Op{Kind: sdk.OpPing}) // it fails if the login has ended
 		return err
 	})

@@ -23,6 +23,7 @@ type Transaction struct {
 	Who     []string     `json:"who"`
 	Changes []NodeChange `json:"changes"`
 	Omitted int          `json:"omitted,omitempty"` // the number of further changes
+	Note
 }
 
 // NodeChange is an element of a Transaction.

@@ -56,8 +56,8 @@ type watching struct {
 	proved []sdk.Identity // of the caller
 }
 
-// changeHead begins the event of a transaction. It takes the zxid, the time and the session; the list of changes follows.
-const changeHead = "id: %[1]d\nevent: change\ndata: " + `{"zxid":%[1]d,"time":%d,"session":%q,"changes":[`
+// changeHead begins the event of a transaction. It takes the zxid, time, session and noteFields. The changes follow.
+const changeHead = "id: %[1]d\nevent: change\ndata: " + `{"zxid":%[1]d,"time":%d,"session":%q,%s"changes":[`
 
 // changeSeen is what has happened to one node.
 type changeSeen struct {
@@ -275,7 +275,7 @@ func (w *watching) sendChanges(t *sdk.Transaction) (sent bool, err error) {
 		if sent {
 			w.out = append(w.out, ',')
 		} else {
-			w.out, sent = fmt.Appendf(w.out, changeHead, t.Zxid, t.Time, sessionID(t.Session)), true
+			w.out, sent = fmt.Appendf(w.out, changeHead, t.Zxid, t.Time, sessionID(t.Session), noteFields(t.Note)), true
 		}
 		text, err := w.call.account.marshal(w.ctx, w.seen(&t.Changes[i]))
 		if err != nil {

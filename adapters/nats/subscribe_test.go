@@ -327,3 +327,32 @@ func TestSubscriberOfAnExternalServerNamesItsService(t *testing.T) {
 		p.gets(time.Second, "2")
 	})
 }
+
+func TestSubscriberGetsTheNotesOfTheChangesThatItMayRead(t *testing.T) {
+	for _, login := range []string{"ann", "cat"} { // with and without an account
+		natstest.Subtest(t, login, func(t *testing.T) {
+			o := openTeams(t, map[string]any{"users": []string{"cat:" + password}})
+			notes := make(chan sdk.Note, 100)
+			p := startSubscriber(t, o.connect(login), "/open/noted", natsmirror.Options{}, func(change natsmirror.StreamChange) error {
+				if change.Note != (sdk.Note{}) {
+					notes <- change.Note
+				}
+				return nil
+			})
+			p.gets(5*time.Second, "gap")
+
+			want := sdk.Note{Message: `<why> "茶"`, Marker: sdk.MarkRevert, Reverts: 1<<60 + 1, BackTo: 7}
+			closed := []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: sdk.SchemeSASL, ID: "nobody"}}}
+			o.super.do(sdk.Op{Kind: sdk.OpCreate, Path: "/open/noted", ACL: sdk.OpenACL(), Note: &want})
+			o.super.do(sdk.Op{Kind: sdk.OpCreate, Path: "/open/noted/closed", ACL: closed, Note: &sdk.Note{Message: "secret"}})
+			o.super.do(sdk.Op{Kind: sdk.OpDelete, Path: "/open/noted/closed", Version: sdk.AnyVersion, Note: &sdk.Note{Message: "secret"}})
+			p.after(5 * time.Second)
+			if len(notes) != 1 {
+				t.Fatalf("the subscriber has got %d notes", len(notes))
+			}
+			if got := <-notes; got != want {
+				t.Errorf("the note is %+v", got)
+			}
+		})
+	}
+}

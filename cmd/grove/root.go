@@ -56,6 +56,9 @@ func newRoot(env *cli.Env) *cobra.Command {
 		if err := checkSharedFlags(env, cmd); err != nil {
 			return err
 		}
+		if err := attachMessage(cmd); err != nil {
+			return err
+		}
 		return askPasswords(env, cmd)
 	}
 	addGroup(root, "servers", "Servers and clusters:", append(cluster.Commands(env), serveCommand(env.Out), setup.Command(env.Out), keys.Command(env))...)
@@ -68,6 +71,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	addGroup(root, "help", "Help:", flagsTopic(), manualCommand(env.Out), versionCommand(env.Out))
 	configGroup, _, _ := root.Find([]string{"config"}) // one of data.Commands
 	configGroup.AddCommand(configCheckCommand(env.Out))
+	addMessageFlag(root)
 	shortenHelp(root)
 	acceptBothShorthands(root)
 	root.SetHelpCommandGroupID("help")

@@ -74,6 +74,8 @@ type ChangedTransaction struct {
 	Omitted int          `json:"omitted,omitempty"` // the number of further changes
 
 	Who []string `json:"who"` // the server leaves it empty, and the client takes it from the history
+
+	sdk.Note
 }
 
 // NodeChange is an element of a ChangedTransaction.

@@ -48,7 +48,7 @@ func (s *Session) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 		return stale
 	}
 	if op.Kind == sdk.OpReconfig {
-		verdict, _ := s.cfg.Operators.Handle(ctx, sdk.Operator{Session: s.id, Identities: who}, control.Decode(op.Members))
+		verdict, _ := s.cfg.Operators.Handle(ctx, s.operator(who, op), control.Decode(op.Members))
 		return verdict // it has the error
 	}
 	admission := s.validators()
@@ -200,5 +200,5 @@ func (s *Session) AuditRefusal(who []sdk.Identity, op *sdk.Op, refusal *sdk.Reje
 	if refusal.Reason != "" {
 		why = fmt.Errorf("%w: %s", why, refusal.Reason)
 	}
-	s.cfg.Operators.Refuse(sdk.Operator{Session: s.id, Identities: who}, control.Decode(cmp.Or(op.Members, new(sdk.Reshape))), why)
+	s.cfg.Operators.Refuse(s.operator(who, op), control.Decode(cmp.Or(op.Members, new(sdk.Reshape))), why)
 }

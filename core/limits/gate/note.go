@@ -1,6 +1,8 @@
 package gate
 
 import (
+	"strings"
+
 	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -24,4 +26,13 @@ func (s *Session) AdmitNote(op *sdk.Op) (*sdk.Op, *sdk.Rejection) {
 		return &bare, &sdk.Rejection{Op: -1, Code: sdk.CodeBadArguments, Reason: reason}
 	}
 	return &bare, nil
+}
+
+// operator returns the sender of an operator's request, with the message for the audit log.
+func (s *Session) operator(who []sdk.Identity, op *sdk.Op) sdk.Operator {
+	by := sdk.Operator{Session: s.id, Identities: who}
+	if op.Note != nil {
+		by.Message = strings.Clone(op.Note.Message) // op is lent
+	}
+	return by
 }

@@ -24,6 +24,10 @@ import { setTimeout as sleep } from "node:timers/promises";
  * @property {string} [data]
  * @property {string} [data_base64]
  * @property {boolean} [withheld]
+ * @property {string} [message]
+ * @property {string} [marker]
+ * @property {string} [reverts]
+ * @property {string} [back_to]
  */
 /** @typedef {{ ack: string, wait_ms: number, changes: Item[], outdated?: boolean }} Next */
 /** @typedef {Record<string, unknown> & { wait_ms?: number }} Request */
@@ -448,8 +452,10 @@ async function* read(connection, name, paths, { onGap, pool, batch = 0, service 
 }
 
 /** @param {Item} item */
-function changeOf({ kind, path, data, data_base64, zxid, id, withheld = false, deliveries }) {
-  return { kind, path, data: decode(data, data_base64), zxid: BigInt(zxid), id, withheld, deliveries };
+function changeOf({ kind, path, data, data_base64, zxid, id, withheld = false, deliveries, ...rest }) {
+  const { message = "", marker = "", reverts = "0", back_to = "0" } = rest;
+  const note = { message, marker, reverts: BigInt(reverts), backTo: BigInt(back_to) };
+  return { kind, path, data: decode(data, data_base64), zxid: BigInt(zxid), id, withheld, deliveries, ...note };
 }
 
 /** The page of changes that Grove has given to one loop. */

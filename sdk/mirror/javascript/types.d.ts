@@ -69,6 +69,14 @@ export interface StreamChange {
   withheld: boolean;
   /** How often Grove has delivered the change, this time included. */
   deliveries: number;
+  /** What the writer has said about the transaction, or "". It is as private as the data. */
+  message: string;
+  /** "import", "copy" or "revert" if that tool has made the transaction, and otherwise "". */
+  marker: string;
+  /** The zxid of the transaction that a revert undoes, or 0n. */
+  reverts: bigint;
+  /** Unless it is 0n, the revert also undoes the transactions after this zxid. */
+  backTo: bigint;
 }
 
 export interface SubscribeOptions extends Options {

@@ -34,6 +34,8 @@ type StreamChange struct {
 	ID         string // stays the same if the change is delivered again
 	Withheld   bool   // a client without an account gets no data of a private node
 	Deliveries int    // 1 at the first delivery
+
+	Note sdk.Note // what the writer has said about the transaction; empty if nothing, or if the client may not read the node
 }
 
 // Options are the options of [Subscribe].
@@ -103,6 +105,11 @@ type item struct {
 	Zxid                 int64  `json:",string"`
 	Withheld             bool
 	Deliveries           int
+
+	Message string
+	Marker  sdk.Marker
+	Reverts int64 `json:",string"`
+	BackTo  int64 `json:"back_to,string"`
 }
 
 // subscription is a running call of Subscribe.
@@ -218,7 +225,8 @@ func (s *subscription) pass(items []item) (int, error) {
 		if c.Kind == "gap" {
 			break
 		}
-		changes = append(changes, StreamChange{kinds[c.Kind], c.Path, append(c.Binary, c.Data...), c.Zxid, c.ID, c.Withheld, c.Deliveries})
+		note := sdk.Note{Message: c.Message, Marker: c.Marker, Reverts: c.Reverts, BackTo: c.BackTo}
+		changes = append(changes, StreamChange{kinds[c.Kind], c.Path, append(c.Binary, c.Data...), c.Zxid, c.ID, c.Withheld, c.Deliveries, note})
 	}
 	return len(changes), s.handle(changes)
 }

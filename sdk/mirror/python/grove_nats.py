@@ -65,6 +65,10 @@ class StreamChange(_ChangeFields):
     """A change that a subscription delivers."""
 
     deliveries = 1  # how often Grove has delivered it, this time included
+    message = ""  # what the writer has said about the transaction; it is as private as the data
+    marker = ""  # "import", "copy" or "revert" if that tool has made the transaction
+    reverts = 0  # the zxid of the transaction that a revert undoes
+    back_to = 0  # unless it is 0, the revert also undoes the transactions after this zxid
 
 
 class _Fields(NamedTuple):
@@ -512,4 +516,8 @@ def _change(item: dict[str, Any]) -> StreamChange:
     withheld = item.get("withheld", False)
     change = StreamChange(item["kind"], item["path"], _decode(item, "data"), int(item["zxid"]), item["id"], withheld)
     change.deliveries = item["deliveries"]
+    change.message = item.get("message", "")
+    change.marker = item.get("marker", "")
+    change.reverts = int(item.get("reverts", 0))
+    change.back_to = int(item.get("back_to", 0))
     return change

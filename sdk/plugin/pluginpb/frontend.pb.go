@@ -6089,7 +6089,7 @@ type Op struct {
 	Parents       int32                  `protobuf:"varint,20,opt,name=parents,proto3" json:"parents,omitempty"`    // put: the mode of new parents
 	Revisions     *Revisions             `protobuf:"bytes,21,opt,name=revisions,proto3" json:"revisions,omitempty"` // checkRevision, setRevision
 	Keys          *KeyTxn                `protobuf:"bytes,22,opt,name=keys,proto3" json:"keys,omitempty"`
-	Note          *Note                  `protobuf:"bytes,23,opt,name=note,proto3" json:"note,omitempty"` // of a write, but not of a part of a multi. Send a message only from Status.feature_level 9 on
+	Note          *Note                  `protobuf:"bytes,23,opt,name=note,proto3" json:"note,omitempty"` // of a write, but not of a part of a multi. A server of release 0.10.0 ignores it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

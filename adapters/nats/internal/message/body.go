@@ -35,6 +35,7 @@ type event struct {
 	Base64        []byte  `json:"data_base64,omitempty"`
 	Truncated     bool    `json:"data_truncated,omitempty"` // see HeaderTruncated
 	Withheld      bool    `json:"data_withheld,omitempty"`  // see headerWithheld
+	note
 	details
 }
 

@@ -45,6 +45,7 @@ type cloudEvent struct {
 	Withheld    bool    `json:"grovewithheld,omitempty"`
 	Data        *string `json:"data,omitempty"`
 	Base64      []byte  `json:"data_base64,omitempty"`
+	cloudNote
 	cloudDetails
 }
 
@@ -55,6 +56,7 @@ func (f Format) cloudEvent(msg *Message, e event) cloudEvent {
 		SpecVersion: cloudVersion, ID: cmp.Or(string(msg.id), fmt.Sprintf("%x-%s-%s", e.Zxid, e.Kind, e.Path)),
 		Source: cloudSource + f.Cluster, Type: cloudType + e.Kind, Subject: e.Path,
 		Zxid: strconv.FormatInt(e.Zxid, 10), Version: e.Version, Withheld: e.Withheld, cloudDetails: e.extensions(),
+		cloudNote: e.forCloud(),
 	}
 	if e.Time != 0 {
 		c.Time = time.UnixMilli(e.Time).UTC().Format("2006-01-02T15:04:05.000Z07:00")
@@ -84,6 +86,7 @@ func (e cloudEvent) setHeaders(msg *Message, data []byte) {
 		{"time", e.Time}, {cloudZxid, e.Zxid}, {cloudNodeVersion, strconv.FormatInt(int64(e.Version), 10)},
 		{"grovewriter", e.Writer}, {"groveusers", e.Users}, {"groveaddress", e.Address},
 		{"groveprevious", e.Previous}, {"grovepreviousdata", e.PreviousData},
+		{"grovemessage", e.Message}, {"grovemarker", e.Marker}, {"grovereverts", e.Reverts}, {"grovebackto", e.BackTo},
 	} {
 		if attribute.value != "" {
 			msg.set(cloudHeader+attribute.name, string(appendEscaped(nil, attribute.value, plainInCloud)))

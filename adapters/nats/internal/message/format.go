@@ -51,6 +51,10 @@ func (f Format) change(txn *sdk.Transaction, index int, d details) *Message {
 	}
 	event.details = d
 	d.setHeaders(msg, f.Body)
+	if txn.Note != nil && f.Visibility.Shows(!c.Private) {
+		event.note = note(*txn.Note)
+		event.note.setHeaders(msg)
+	}
 	if hasData := c.Kind == sdk.Created || c.Kind == sdk.Changed; hasData && !f.Visibility.Shows(!c.Private) {
 		data = event.withhold(msg)
 	}

@@ -20,6 +20,7 @@ const (
 	gapKind    = "gap"     // also the ID of a gap that replaces no single change
 
 	changeReserve = 256  // bytes of a change in JSON, without its path and data
+	noteReserve   = 96   // bytes of a note in JSON, without its message
 	pageReserve   = 1024 // bytes of a reply without its changes
 )
 
@@ -56,6 +57,15 @@ type change struct {
 	Zxid       int64         `json:"zxid,omitempty,string"`
 	Time       int64         `json:"time,omitempty"`
 	Deliveries int           `json:"deliveries,omitempty"`
+	note
+}
+
+// note has the fields of an sdk.Note.
+type note struct {
+	Message string     `json:"message,omitempty"`
+	Marker  sdk.Marker `json:"marker,omitempty"`
+	Reverts int64      `json:"reverts,omitempty,string"`
+	BackTo  int64      `json:"back_to,omitempty,string"`
 }
 
 // parseRequest reads the body of a request.
@@ -142,6 +152,10 @@ func (c *Config) changeOf(d *sdk.Delivery, room int) (_ change, bytes int) {
 		Deliveries: d.Deliveries, Data: jsonsize.Text{},
 	}
 	bytes = changeReserve + len(c.Cluster) + jsonsize.Of(d.Path)
+	if d.Note != nil && c.Visibility.Shows(!d.Private) {
+		next.note = note(*d.Note)
+		bytes += noteReserve + jsonsize.Of(d.Note.Message)
+	}
 	if d.Kind != sdk.Created && d.Kind != sdk.Changed || len(d.Data) == 0 && c.Visibility.Shows(!d.Private) {
 		return next, bytes
 	}

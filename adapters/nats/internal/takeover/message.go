@@ -63,6 +63,7 @@ func (m *stored) read(request sdk.SubscriptionRequest) (change sdk.Delivery, gap
 	change = sdk.Delivery{
 		Change: sdk.Change{Path: path, Data: data, Version: int32(version), Private: get("Grove-Withheld") != ""},
 		At:     sdk.Position{Zxid: at.Zxid, Index: at.Index}, Time: m.time.UnixMilli(), Deliveries: m.deliveries,
+		Note: message.NoteOf(m.header),
 	}
 	for kind := sdk.Created; kind <= sdk.ACLChanged; kind++ {
 		if kind.String() == word {

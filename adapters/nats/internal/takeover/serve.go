@@ -317,6 +317,9 @@ func (c *call) pageOf(messages []stored) (page sdk.SubscriptionPage, used int) {
 		e := entry{Sequence: messages[i].sequence}
 		if change.Kind != 0 {
 			room -= len(change.Path) + len(change.Data) + changeBytes
+			if change.Note != nil {
+				room -= len(change.Note.Message)
+			}
 			if page.Gap || len(page.Changes) >= c.request.Max || len(page.Changes) > 0 && room < 0 {
 				break
 			}

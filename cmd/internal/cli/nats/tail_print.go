@@ -17,6 +17,7 @@ func (t *tail) print(subject string, header nats.Header, body []byte) error {
 	line := subject
 	for _, show := range []struct{ word, header string }{
 		{"zxid", "Grove-Zxid"}, {"path", "Grove-Path"}, {"withheld", "Grove-Withheld"}, {"snapshot", "Grove-Snapshot"}, {"from", "Grove-Gap-From"}, {"to", "Grove-Gap-To"},
+		{"message", "Grove-Message"},
 	} {
 		value := header.Get(show.header)
 		if slices.Contains([]string{"zxid", "from", "to"}, show.word) {

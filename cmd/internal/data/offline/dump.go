@@ -131,6 +131,9 @@ func words(record []byte) string {
 		said += fmt.Sprintf(" session %#x, time-out %d ms", t.Session, t.Timeout)
 	case txn.Write:
 		said += fmt.Sprintf(" of session %#x, epoch %d, number %d: %s", t.Session, t.Epoch, t.Seq, opWords(&t.Op))
+		if note := t.Op.Note; note != nil && note.Message != "" {
+			said += fmt.Sprintf(", message %q", note.Message)
+		}
 	case txn.Expire:
 		said += fmt.Sprintf(" session %#x, epoch %d", t.Session, t.Epoch)
 	case txn.Migrate, txn.Import, txn.Follow:

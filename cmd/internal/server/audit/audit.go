@@ -102,6 +102,9 @@ func (l *Log) Add(a *core.Audited) {
 func sizeOf(a *core.Audited) int {
 	const part = 256
 	size := a.Op.Size() + part*len(a.Op.Ops) + a.PackedBytes()
+	if a.Note != nil {
+		size += len(a.Note.Message)
+	}
 	for _, identity := range a.Who {
 		size += len(identity.ID)
 	}

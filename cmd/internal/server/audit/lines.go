@@ -33,6 +33,10 @@ type line struct {
 	Lease      int64  `json:"lease,omitempty"`
 	Validator  string `json:"validator,omitempty"` // the rule that refused the write
 	Reason     string `json:"reason,omitempty"`    // why this server refused the write
+	Message    string `json:"message,omitempty"`   // this field and the next three are those of an sdk.Note
+	Marker     string `json:"marker,omitempty"`
+	Reverts    string `json:"reverts,omitempty"`
+	BackTo     string `json:"back_to,omitempty"`
 }
 
 var types = map[sdk.CreateMode]string{
@@ -45,8 +49,10 @@ var types = map[sdk.CreateMode]string{
 func writeLines(e entry, n namer, emit func(*line)) {
 	common := line{Time: now(e.at), Session: fmt.Sprintf("%#x", uint64(e.Session)), Frontend: e.Frontend}
 	common.Cause, common.Validator, common.Reason = e.Cause, e.Validator, e.Reason
-	if e.Reply.Zxid != 0 {
-		common.Zxid = fmt.Sprintf("%#x", uint64(e.Reply.Zxid))
+	common.Zxid = optionalZxid(e.Reply.Zxid)
+	if note := e.Note; note != nil {
+		common.Message, common.Marker = note.Message, string(note.Marker)
+		common.Reverts, common.BackTo = optionalZxid(note.Reverts), optionalZxid(note.BackTo)
 	}
 	common.User, common.IP, common.Claimed = n.client(e.Audited)
 	common.Credential = credentials(e.Who)
@@ -84,6 +90,14 @@ func writeLines(e entry, n namer, emit func(*line)) {
 		}
 		emit(common.of(&e.Op.Ops[i], code, result.Path))
 	}
+}
+
+// optionalZxid returns a zxid in hexadecimal, or "" for 0.
+func optionalZxid(zxid int64) string {
+	if zxid == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%#x", uint64(zxid))
 }
 
 // of is the line of one operation. made is the path of a node that was created.

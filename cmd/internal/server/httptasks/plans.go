@@ -70,7 +70,9 @@ func (Subtrees) Transactions(ctx context.Context, c http.Caller, path string, un
 		for i, change := range t.Changes {
 			changes[i] = http.NodeChange(change)
 		}
-		listed.Transactions = append(listed.Transactions, http.Transaction{Zxid: t.Zxid, Time: t.Time, Who: t.Who, Changes: changes, Omitted: t.Omitted})
+		listed.Transactions = append(listed.Transactions, http.Transaction{
+			Zxid: t.Zxid, Time: t.Time, Who: t.Who, Note: http.Note(t.Note), Changes: changes, Omitted: t.Omitted,
+		})
 	}
 	return listed, explain(err)
 }
