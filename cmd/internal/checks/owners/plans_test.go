@@ -92,7 +92,9 @@ func (r *round) diffVersions(ctx context.Context, _ int) error {
 	if err := errors.Join(r.putColumns(ctx, "/versions", 1, 0), r.putColumns(ctx, "/versions", 1, 1)); err != nil {
 		return err
 	}
-	return concurrently(func() error { return r.overHTTP(ctx, "GET", "diff?from=0&to=1&path="+r.path(columns+"/versions/0"), nil) })
+	return concurrently(func() error {
+		return r.overHTTP(ctx, "GET", "diff?from=0&to=1&path="+r.path(columns+"/versions/0"), nil)
+	})
 }
 
 func (r *round) diffTexts(ctx context.Context, _ int) error {
