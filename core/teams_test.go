@@ -462,6 +462,28 @@ func TestOwnerSpoilsNoOpenLeaseOfAnother(t *testing.T) {
 	})
 }
 
+func TestWhoeverEndsSessionsRevokesEveryLease(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		w.do(access.Request{Do: access.AddRole, Name: "oncall", Rights: []access.Right{access.RightSessions}})
+		w.do(access.Request{Do: access.AddAccount, Name: "otto", Roles: []string{"oncall"}})
+		ruby, otto := w.as("ruby"), w.as("otto")
+		lease := ruby.newLease()
+		ruby.must(leasedPut("/apps/red/lock", lease))
+
+		w.as("olga").gets(sdk.CodeNoAuth, endOfLease(lease))
+		w.as("otto", grantOf("/apps/red", sdk.PermAll)).gets(sdk.CodeNoAuth, endOfLease(lease)) // the token lacks the right
+		otto.gets(sdk.CodeNoAuth, sdk.Op{Kind: sdk.OpRenewLease, Lease: lease})
+		otto.gets(sdk.CodeNoAuth, sdk.Op{Kind: sdk.OpGetLease, Lease: lease})
+		otto.gets(sdk.CodeNoAuth, leasedPut("/elsewhere", lease))
+		ruby.lists("/apps/red", "lock")
+
+		otto.must(endOfLease(lease))
+		ruby.lists("/apps/red")
+		otto.gets(sdk.CodeNoLease, endOfLease(lease))
+	})
+}
+
 func TestLostRoleLeavesALeaseToItsUser(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := openTeams(t)

@@ -105,7 +105,7 @@ const (
 	RightBackup   Right = "backup"   // read backups, which have all data and the hashes of all passwords
 	RightMembers  Right = "members"  // change the members, raise the feature level, migrate, and restart frontends
 	RightRules    Right = "rules"    // install and remove validators for any path
-	RightSessions Right = "sessions" // list and end the sessions of others
+	RightSessions Right = "sessions" // list and end the sessions of others, and revoke their leases
 )
 
 // AllRights returns the rights of operators, in the order of their names.

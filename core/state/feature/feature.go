@@ -145,6 +145,8 @@ const (
 
 	Subscriptions Feature = 9 // the replicated state has durable subscriptions, and the log has records that change them
 
+	OperatorLeases Feature = 9 // a client with the right sessions can revoke every lease
+
 	Declarations Feature = 9 // every member gives a module what it declares, so its rule can leave out reads and kinds
 
 	Notes Feature = 9 // a write can have a message and a marker, which the history and the change log keep

@@ -7,6 +7,7 @@ import (
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/core/state/txn"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // applyWrite applies a write if it is the next one of its session and its verdict still holds.
@@ -99,6 +100,9 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 	}
 	by := tree.Actor{Session: t.Session, Identities: t.Identities, Absent: t.Op.Kind == sdk.OpKeys && !m.clients.Awaits(t)}
 	by.Note = t.Op.Note
+	if t.Op.Kind == sdk.OpRevokeLease && m.Level.Has(feature.OperatorLeases) {
+		by.EndsSessions = m.Accounts.HasRight(t.Identities, access.RightSessions)
+	}
 	effects := m.effects[:0]
 	if m.Accounts.Version() > 0 {
 		effects = m.createFolders(t.Identities, &t.Op, effects)

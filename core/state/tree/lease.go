@@ -172,13 +172,16 @@ func (w *write) grantLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 
 // useLease renews or revokes a lease.
 func (w *write) useLease(op *sdk.Op) (sdk.Result, sdk.Code) {
-	t := w.tree
-	at, code := t.expiries.ofClient(w.who.Identities, op.Lease)
+	t, who := w.tree, w.who.Identities
+	if op.Kind == sdk.OpRevokeLease && w.who.EndsSessions {
+		who = []sdk.Identity{sdk.Super}
+	}
+	at, code := t.expiries.ofClient(who, op.Lease)
 	if code != sdk.OK {
 		return sdk.Result{}, code
 	}
 	if op.Kind == sdk.OpRevokeLease {
-		if !w.mayEndLease(op.Lease) {
+		if !w.who.EndsSessions && !w.mayEndLease(op.Lease) {
 			return sdk.Result{}, sdk.CodeNoAuth
 		}
 		w.endLease(op.Lease, at)

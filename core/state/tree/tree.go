@@ -11,6 +11,8 @@ type Actor struct {
 	Identities []sdk.Identity
 	Absent     bool      // another server replies to the session, so a transaction on keys needs no result
 	Note       *sdk.Note // what the writer has said about the transaction, for the history and the feed; may be nil
+
+	EndsSessions bool // it may end the sessions of others, and so may revoke their leases too
 }
 
 // Effect is what a transaction did to one node, with the ACL of that node (its last one when it was deleted) and of its
