@@ -54,7 +54,7 @@ func TestLeavingOwnerIsReported(t *testing.T) {
 		w.works("token create shop.web"+annsLogin, "")
 		w.works("user remove bob"+adminProfile, "^$")
 		w.works("user remove ann"+adminProfile, `no user account owns the space shop now: run 'grove user grant USER shop.owner' .*`+
-			`tokens and passwords that ann has created for service accounts still work: .* shop.web \(tokens: 1\)\n$`)
+			`service accounts keep their tokens and passwords: if ann may know any, .* shop.web \(tokens: 1\)\n$`)
 	})
 }
 

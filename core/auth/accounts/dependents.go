@@ -88,7 +88,7 @@ func WarningOfOwner(t *Table, r *access.Request) string {
 		}
 	}
 	if len(services) > 0 {
-		warnings = append(warnings, fmt.Sprintf("tokens and passwords that %s has created for service accounts still work: run 'grove token list NAME', "+
+		warnings = append(warnings, fmt.Sprintf("service accounts keep their tokens and passwords: if %s may know any, run 'grove token list NAME', "+
 			"'grove token revoke ID' and 'grove user password NAME' for each service account (%d in all): %.600s", a.Name, len(services), strings.Join(services, ", ")))
 	}
 	return strings.Join(warnings, "; ")
