@@ -7,7 +7,7 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 
-from grove_api import Api, acl, server, wait
+from grove_api import Api, acl, running, server, wait
 from page import Page
 from view_overview import most
 
@@ -89,6 +89,8 @@ def keeps_private(page: Page, members: list[Api]) -> None:
     page.lacks(".row[title='/payroll/may'], .node .summary")
     page.log_in("bob", "right")
     page.sees("#notice", "You are sasl:bob")
+    assert "payroll" not in page.browser.current_url + page.browser.title
+    page.open("/payroll/may-copy")
     page.sees(".node", "You may not read this node")
     page.sees(".row[title='/payroll'] .tag", "private")
     page.lacks(".row[title='/payroll/may']")
@@ -132,7 +134,7 @@ def works_without_quorum(page: Page, members: list[Api]) -> None:
         page.sees("dialog .why", "requires a login")
     assert page.run("return performance.getEntriesByType('navigation')[0].nextHopProtocol") == "h2"
     page.log_in("root", "wrong")
-    page.sees("dialog .error", "The password is wrong, or")
+    page.sees("dialog .error", "cannot confirm your login now: n2, n3 are unavailable")
     page.log_in("root", "root's")
     page.sees("#login", "root (administrator)")
     page.sees(".health", "Not serving\nn2, n3 are unavailable")
@@ -150,6 +152,38 @@ def works_without_quorum(page: Page, members: list[Api]) -> None:
     page.sees("#tree", "outage")
     page.lacks("#notice.failed:not([hidden])")
     settle(members)
+
+
+def starts_without_quorum(page: Page, members: list[Api]) -> None:
+    """A member that restarts alone checks no login. It still names the dead members, and says once why it does not serve."""
+    own, *others = members
+    for member in members:
+        member.process.kill()
+    own.restart()
+    page.load(own.url)
+    page.sees(".health", "Not serving\nn2, n3 are unavailable")
+    wait(lambda: page.count(".members .badge.error") == 2, "the table marks the dead members")
+    assert page.text("main").count("server is not serving") == 0, page.text("main")
+    page.picture("overview-starting")
+    page.press("#login")
+    page.log_in("root", "root's")
+    page.sees("dialog .error", "cannot confirm your login now: n2, n3 are unavailable")
+    assert "wrong" not in page.text("dialog")
+    for member in others:
+        member.restart()
+    settle(members)
+    page.finish("Log in")
+    page.sees("#login", "root (administrator)")
+
+
+def tells_unknown_watches(page: Page, members: list[Api]) -> None:
+    """A member does not know the watches of another member's client, and does not show them as none."""
+    with running(members[1].command("--auth", "walt:secret", "watch", "/outage")):
+        wait(lambda: members[1].send("GET", "watches")["total"], "the client watches")
+        page.open("sessions")
+        page.type("main [name=filter]", "walt")
+        page.sees(".sessions", "walt")
+        page.sees(".sessions [data-head=watches]", "unknown")
 
 
 def next_sample(page: Page) -> None:
@@ -189,4 +223,6 @@ def shows_failures(page: Page, members: list[Api]) -> None:
     page.picture("overview-stale")
 
 
-CHECKS = (tells_logins_apart, keeps_private, collects_denials, works_without_quorum)
+CHECKS = (
+    tells_logins_apart, keeps_private, collects_denials, works_without_quorum, starts_without_quorum, tells_unknown_watches,
+)  # fmt: skip

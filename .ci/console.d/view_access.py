@@ -170,6 +170,7 @@ def removes_space(page: Page, api: Api) -> None:
     page.click("Remove", "dialog")
     page.sees("dialog .error", "has nodes or data")
     page.press("dialog [name=force]")
+    page.sees("dialog .result", "Every user can then read and change its nodes")
     page.lacks("dialog fieldset:disabled")
     api.send("POST", "validators", {"name": "old:late", "paths": ["/old/b"], "cel": "false"})
     page.click("Remove", "dialog")

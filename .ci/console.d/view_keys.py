@@ -112,6 +112,15 @@ def writes_keys(page: Page, api: Api) -> None:
     page.finish("Delete key")
     page.sees(".progress", "1 key at")
 
+    for key, ticks in ((r"C:\temp\new", False), (r"C:\xff", True)):
+        page.click("New key")
+        page.replace("dialog [name=key]", key)
+        if ticks:
+            page.press("dialog [name=escapes]")
+        page.finish("Create")
+    typed = etcd(api, "kv/range", {"key": base64.b64encode(b"C:").decode(), "range_end": base64.b64encode(b"C;").decode()})
+    assert [base64.b64decode(one["key"]) for one in typed["kvs"]] == [rb"C:\temp\new", b"C:\xff"]
+
     put(api, b"/app", b"again")
     page.open("/etcd/app")
     page.click("New child")

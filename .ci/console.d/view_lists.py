@@ -75,7 +75,7 @@ def ends_sessions(page: Page, api: Api) -> None:
 
 
 def lists_leases(page: Page, api: Api) -> None:
-    """A user filters, sorts and pages the leases that it may use. A logout hides them, and closes the editor."""
+    """A user filters, sorts and pages the leases that it may use. A logout closes the editor, and leaves its path."""
     lease = api.send("POST", "lease", {"ttl": 7_200_000})["lease"]
     put = {"op": "put", "path": "/leased", "data": "private", "lease": lease, "acl": acl("cdrwa auth:")}
     api.send("POST", "multi", {"ops": [put]})
@@ -110,14 +110,15 @@ def lists_leases(page: Page, api: Api) -> None:
     page.click("Log out")
     page.answer("Discard", True)
     page.sees("#notice", "You are logged out.")
-    page.sees(".node", "You may not read this node")
+    page.sees(".members", "up to date")
+    assert "leased" not in page.browser.current_url + page.browser.title + page.text("body")
     assert not page.count(".editor") and not page.browser.get_cookies()
     for one in (lease, *others[:-1]):
         api.send("DELETE", f"lease?lease={one}")
 
 
 def finds_hidden_holders(page: Page, api: Api) -> None:
-    """An operator finds the holders of locks in a space that it may not read. Another user learns that locks are missing."""
+    """An operator frees the locks in a space that it may not read. Another user learns that locks are missing."""
     api.send("POST", "spaces", {"name": "shop", "path": "/shop"})
     api.send("POST", "roles", {"name": "ops", "rights": ["sessions"]})
     for name, roles in (("olga", ["ops"]), ("reporter", ["shop.owner"]), ("eve", [])):
@@ -131,11 +132,15 @@ def finds_hidden_holders(page: Page, api: Api) -> None:
         log_in(page, "olga", "secret")
         page.sees(".locks", "/shop/report\t\n127.0.0.1 reporter session 0x")
         page.sees(".locks", f"/shop/web\t\nreporter lease {lease}")
-        assert not page.text(".omitted") and "Revoke" not in page.text(".locks"), page.text("main")
-        page.sees(".locks", "Its user or an administrator can revoke the lease.")
+        assert not page.text(".omitted"), page.text("main")
         page.picture("locks-of-operator")
         page.open("leases")
         page.sees(".omitted", "1 lease that you may not use")
+        page.open("locks")
+        page.click("Revoke", ".locks")
+        page.sees("dialog", "It loses 1 lock: /shop/web.")
+        page.finish("Revoke the lease")
+        assert not api.send("GET", "lock?path=/shop/web")["holder"]
         page.open("sessions")
         page.sees("tbody tr", "/shop/report")
         page.click("End", "tbody")

@@ -124,7 +124,7 @@ def keeps_bytes(page: Page, api: Api) -> None:
     page.append(EDITOR, Keys.LEFT, Keys.LEFT, Keys.BACKSPACE, "${PORT:-1} or so", Keys.CONTROL, Keys.ENTER)
     page.answer("your text is not", True)
     page.lacks(".editor")
-    assert api.data("/line") == '{"host":"a: b","port":${PORT:-1} or so}'
+    assert api.data("/line") == '{\n  "host": "a: b",\n  "port": ${PORT:-1} or so\n}'
 
     page.open("/app/config")
     page.sees(".data", "db1")
@@ -151,6 +151,36 @@ def keeps_bytes(page: Page, api: Api) -> None:
     page.click("Save")
     page.lacks(".editor")
     assert api.data("/bytes1") == '{\n  "b": [\n    1\n  ]\n}'
+
+
+def stores_text_as_typed(page: Page, api: Api) -> None:
+    """The editor joins only the lines of valid JSON. Joined, these lines would be other values, or valid by accident."""
+    api.create("/ports", "")
+    for typed in ('{"ports": [80,\n443\n8080]}', '{"name": "two\nlines"}', "ports:\n  - 80\n  - 443\n"):
+        api.recreate("/ports", '{"ports":[80,443]}')
+        page.load(api.url, "/ports")
+        page.click("Edit")
+        page.replace(EDITOR, typed, Keys.CONTROL, Keys.ENTER)
+        page.answer("your text is not", True)
+        page.lacks(".editor")
+        assert api.data("/ports") == typed
+
+
+def takes_whole_paths(page: Page, api: Api) -> None:
+    """The name of a new child can be a whole path below its parent."""
+    page.open("/")
+    page.click("New child")
+    page.type("dialog [name=name]", "/shop/prod/db/")
+    page.finish("Create")
+    page.sees(".heading h1", "/shop/prod/db")
+    page.sees("dl", f"czxid\n{api.read('node', '/shop/prod/db')['stat']['czxid']:#x} ")
+    page.click("New child")
+    page.type("dialog [name=name]", "/replica")
+    page.click("Create", "dialog")
+    page.sees("dialog .error", "/replica is not below /shop/prod/db")
+    page.replace("dialog [name=name]", "/shop/prod/db/replica")
+    page.finish("Create")
+    assert api.exists("/shop/prod/db/replica")
 
 
 def keeps_typed_text(page: Page, api: Api) -> None:
@@ -212,6 +242,7 @@ def tells_outcome(page: Page, api: Api) -> None:
         page.replace(EDITOR, "late", Keys.CONTROL, Keys.ENTER)
         page.sees(".editor .error", "Unknown whether saved")
     api.set("/truth", "late")
+    page.sees("#notice", "/truth now has your text, from your save or from another client")
     page.lacks(".editor")
 
     page.click("New child")
@@ -437,6 +468,8 @@ def fits(page: Page, _: Api) -> None:
         page.picture("phone" + selector.replace(".", "-"))
         wide = page.run("return Math.max(...['html', '.list, .node'].map(one => document.querySelector(one).scrollWidth))")
         assert wide <= 390, f"{place} is {wide} pixels wide"
+        heights = "return [...document.querySelectorAll('button')].map(one => one.offsetHeight).filter(Boolean)"
+        assert min(page.run(heights)) >= 44, f"{place} has a button that is too small for a finger"
     page.size(768, 800)
     page.picture("tablet")
     assert page.run("const node = document.querySelector('.node'); return node.scrollWidth <= node.clientWidth")
@@ -450,5 +483,5 @@ def fits(page: Page, _: Api) -> None:
 
 CHECKS = (
     browses, shows_data, keeps_bytes, keeps_typed_text, meets_other_writers, creates_again, edits_permissions, goes_back,
-    tells_outcome, compares_long_texts, transfers_bytes, follows, fits,
+    tells_outcome, stores_text_as_typed, takes_whole_paths, compares_long_texts, transfers_bytes, follows, fits,
 )  # fmt: skip

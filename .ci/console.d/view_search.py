@@ -9,7 +9,7 @@ def searches(page: Page, _: Api) -> None:
     """A search finds paths and data, and shows them as text."""
     page.click("Search", "nav")
     page.type("[name=data]", "ONERROR")
-    page.replace("[name=path]", "/app")
+    page.replace("[name=path]", "/app/")
     page.click("Search", "form")
     page.sees(".progress", "Done: 1 found")
     page.sees(".progress", "You may not read 1 node")

@@ -1,8 +1,10 @@
 """Checks the dialogs that copy, move, revert, export, import and delete a subtree."""
 
+from contextlib import nullcontext
+
 from grove_api import Api, acl, wait
 from page import Keys, Page
-from view_nodes import losing_answers
+from view_nodes import EVIL, losing_answers
 
 
 def copies(page: Page, api: Api) -> None:
@@ -122,8 +124,46 @@ def names_what_is_lost(page: Page, api: Api) -> None:
     api.send("DELETE", "node?path=/wide&recursive=true")
 
 
+def claims_only_own_writes(page: Page, api: Api) -> None:
+    """A colleague leaves the state that a write would leave. The refused write is not done, even if its answer is lost."""
+    for name, answers in (("heard", nullcontext()), ("lost", losing_answers(page, ""))):
+        source, target = f"/{name}-source", f"/{name}-target"
+        api.create(source, "new")
+        api.create(target, "old")
+        page.open(source)
+        with answers:
+            page.click("Copy")
+            page.click("Overwrite nodes that exist", "dialog")
+            page.replace("dialog [name=to]", target, Keys.ENTER)
+            page.sees("dialog .result", "1 change to make")
+            api.set(source, "old")
+            page.click("Copy", "dialog")
+            page.sees("dialog .error", "Not done: the plan has changed")
+            page.click("Cancel", "dialog")
+            page.answer("Discard", True)
+
+            page.click("Delete")
+            page.sees(".preview", source)
+            api.send("POST", "copy", {"from": source, "to": f"/{name}-moved", "move": True})
+            page.click("Delete 1 node", "dialog")
+            page.sees("dialog .error", "Not done")
+            page.finish("Cancel")
+
+    page.open("/lost-moved")
+    page.click("Delete")
+    page.sees(".preview", "/lost-moved")
+    api.send("DELETE", "node?path=/lost-moved")
+    with page.blocking("multi"):
+        page.click("Delete 1 node", "dialog")
+        page.sees("dialog .error", "Unknown whether done")
+    page.click("Delete 1 node", "dialog")
+    page.sees("dialog .error", "Your earlier attempt got no answer")
+    page.finish("Cancel")
+
+
 def moves(page: Page, api: Api) -> None:
-    """A move takes only the nodes of its preview along."""
+    """A move takes only the nodes of its preview along. The list of transactions at the new path stays up to date."""
+    api.run("history", "on", "/there")
     api.create("/here", "top")
     page.open("/here")
     page.click("Move")
@@ -139,6 +179,14 @@ def moves(page: Page, api: Api) -> None:
     assert not page.text("dialog p.warning"), "the transaction checks the ACLs too"
     page.finish("Move")
     page.sees(".heading", "there")
+    page.sees(".summary", "1 child node")
+    page.click("Transactions of the subtree")
+    page.sees(".transactions .card", "created /there/late")
+    page.click("Edit")
+    page.replace(".editor textarea", "saved", Keys.CONTROL, Keys.ENTER)
+    page.sees(".transactions .card", "changed /there")
+    api.set("/there/late", "y")
+    page.sees(".transactions .card", "changed /there/late")
     assert not api.exists("/here") and api.entries("/there/late") == ["cdrwa world:anyone", "r sasl:grafana"]
 
 
@@ -172,6 +220,82 @@ def reverts(page: Page, api: Api) -> None:
         page.finish("Revert")
     page.sees(".transactions .card", "deleted /release/x")
     assert api.data("/release/db") == "old\n" and api.data("/release") == "19"
+
+
+def reverts_whole_moves(page: Page, api: Api) -> None:
+    """The revert of a move at its new path names the old path, and needs a second confirmation to leave that out."""
+    api.run("history", "on", "/depot")
+    api.create("/depot")
+    for name in ("whole", "part"):
+        old, new = f"/depot/{name}", f"/depot/{name}-moved/here"
+        api.create(old, "data")
+        page.open(old)
+        page.click("Move")
+        page.replace("dialog [name=to]", new, Keys.ENTER)
+        page.finish("Move")
+        page.sees(".heading", "here")
+        page.click("Transactions of the subtree")
+        page.click("Revert", ".transactions")
+        page.sees(".left-out", f"deleted {old}")
+        assert page.text("dialog .primary") == "Preview"
+        page.picture("revert-in-part")
+        if name == "whole":
+            page.click("Revert the whole transaction", "dialog")
+            page.sees(".preview", f"create {old}")
+        else:
+            page.click("Revert only this part", "dialog")
+            page.click("Preview", "dialog")
+        page.finish("Revert")
+        assert not api.exists(new) and api.exists(old) == (name == "whole")
+
+
+def splits_only_if_asked(page: Page, api: Api) -> None:
+    """A copy that does not fit in one transaction needs a second confirmation."""
+    api.create("/bulk")
+    for i in range(12):
+        api.create(f"/bulk/{i}", "x" * 900_000)
+    page.open("/bulk")
+    page.click("Copy")
+    page.click("Preview", "dialog")
+    page.sees("dialog .result", "the option “Allow several transactions”")
+    page.click("Allow several transactions", "dialog")
+    page.click("Preview", "dialog")
+    page.sees("dialog .result", "can stop halfway")
+    page.finish("Copy")
+    assert len(api.read("children", "/bulk-copy")["children"]) == 12
+    for path in ("/bulk", "/bulk-copy"):
+        api.send("DELETE", f"node?path={path}&recursive=true")
+
+
+def keeps_messages(page: Page, api: Api) -> None:
+    """The editor and the dialogs send a message, which the lists show as text. Typing it leaves a preview as it is."""
+    api.run("history", "on", "/why")
+    api.create("/why", "old")
+    page.open("/why")
+    page.click("Edit")
+    page.replace(".editor textarea", "new")
+    page.type(".editor [name=reason]", EVIL, Keys.CONTROL, Keys.ENTER)
+    page.sees(".history .message", EVIL)
+    zxid = f"{api.read('node', '/why')['stat']['mzxid']:#x}"
+    page.sees(".history", zxid)
+    page.click("Transactions of the subtree")
+    page.sees(".transactions .message", EVIL)
+    assert not page.count("main img, main script")
+    page.click("Revert", ".transactions")
+    page.sees(".preview", "set /why")
+    page.type("dialog [name=reason]", "a mistake")
+    page.finish("Revert")
+    page.sees(".transactions .card", f"reverts {zxid} a mistake")
+    page.sees(".history", f"reverts {zxid} a mistake")
+    page.picture("messages")
+    page.click("Delete")
+    page.sees(".preview", "/why")
+    page.type("dialog [name=reason]", "x" * 513)
+    page.click("Delete 1 node", "dialog")
+    page.sees("dialog .error", "512")
+    page.replace("dialog [name=reason]", "unused")
+    page.finish("Delete 1 node")
+    page.sees(".history .message", "unused")
 
 
 def imports(page: Page, api: Api) -> None:
@@ -224,4 +348,7 @@ def asks_before_new_readers(page: Page, api: Api) -> None:
         api.run("delete", path)
 
 
-CHECKS = (copies, exports, deletes, names_what_is_lost, moves, reverts, imports, asks_before_new_readers)
+CHECKS = (
+    copies, exports, deletes, names_what_is_lost, claims_only_own_writes, moves, reverts, reverts_whole_moves,
+    splits_only_if_asked, keeps_messages, imports, asks_before_new_readers,
+)  # fmt: skip

@@ -3,7 +3,7 @@
 import json
 
 from grove_api import Api
-from page import Page
+from page import Keys, Page
 from view_access import pictures
 
 SCHEMA = '{"properties":{"replicas":{"maximum":10},"id":{"maximum":12345678901234567891}}}'
@@ -35,6 +35,10 @@ def writes_rules(page: Page, api: Api) -> None:
     page.sees("dialog .result", "2 nodes validated, 1 would be refused")
     page.sees("dialog table", "/deploy/web")
     pictures(page, "rule")
+    page.size(1280, 640)
+    assert page.run("return document.querySelector('dialog .primary').getBoundingClientRect().bottom < innerHeight")
+    assert page.run("const one = document.querySelector('dialog'); return one.scrollHeight <= one.clientHeight")
+    page.size(1300, 850)
     assert not api.exists(RULE)
     page.finish("Install in audit mode")
     assert SCHEMA in api.data(RULE) and write() == 200
@@ -130,9 +134,13 @@ def keeps_keys(page: Page, api: Api) -> None:
         rule = {"paths": ["/deploy/*"], "checks": checks, "params": "/limits", "format": "json", "order": 3, **own}
         api.create(RULE, json.dumps(rule))
         page.click("Edit", ".rules")
-        page.sees("dialog [name=checks]", "at most {{ params.most }}")
+        page.sees(f"dialog [name={'message' if own else 'checks'}]", "at most {{ params.most }}")
         page.sees("dialog .kept", "defaults: true, ratchet: true" if own else "order: 3")
-        page.append("dialog [name=checks]", " ")
+        if not own:
+            page.append("dialog [name=checks]", "x")
+            page.click("Try on present nodes", "dialog")
+            page.sees("dialog .error", "The expressions must be a list in JSON")
+            page.append("dialog [name=checks]", Keys.BACKSPACE, " ")
         page.replace("dialog [name=params]", "/limits")
         page.click("Try on present nodes", "dialog")
         page.sees("dialog .result", "at most 10")
@@ -200,6 +208,9 @@ def shows_warnings(page: Page, api: Api) -> None:
     page.lacks("#warnings li")
     page.open("validators")
     page.sees(".denials", "accepted (warn")
+    assert api.status("POST", "node", {"path": "/grove/validators/typo", "data": '{"paths": ["/a"], "cel": "1 +"}'}) == 400
+    page.sees(".refused-rules", "/grove/validators/typo")
+    assert "typo" not in page.text(".denials")
     api.send("DELETE", f"node?path={RULE}")
 
 

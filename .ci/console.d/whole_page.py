@@ -4,7 +4,7 @@ import itertools
 import threading
 
 from grove_api import Api, wait
-from page import Page
+from page import Keys, Page
 from view_access import enter, log_in, row, tick
 
 
@@ -125,6 +125,9 @@ def forgets_ended_login(page: Page, api: Api) -> None:
     end_login(page, api, "ann")
     assert "private" not in everything(page)
     page.log_in("bob", "bob's")
+    page.sees(".members", "up to date")
+    assert "calm" not in page.browser.current_url + page.browser.title + everything(page)
+    page.open("/calm")
     page.sees(".data", "red")
     assert "private" not in everything(page)
     page.click("New child")
@@ -134,6 +137,7 @@ def forgets_ended_login(page: Page, api: Api) -> None:
     page.log_in("bob", "bob's")
     page.lacks("dialog.login")
     page.sees("dialog textarea", "bob's draft")
+    page.sees(".heading", "calm")
     page.click("Cancel", "dialog")
     page.answer("Discard", True)
     log_in(page, "ann", "ann's")
@@ -154,7 +158,7 @@ def forgets_ended_login(page: Page, api: Api) -> None:
 
 
 def survives_repeated_writes(page: Page, api: Api) -> None:
-    """A browser repeats a write whose connection breaks. The conflict with the write itself is no failure."""
+    """A browser repeats a write whose connection breaks. The repeat gets the answer of the first request."""
     page.load(api.url, "spaces")
     log_in(page, "bob", "bob's")
     page.run("""const real = fetch;
@@ -164,6 +168,9 @@ def survives_repeated_writes(page: Page, api: Api) -> None:
         };""")
     page.click("New space")
     enter(page, name="twice", path="/twice")
+    page.type("dialog [name=filter]", "ann", Keys.ENTER)
+    page.sees("dialog .choice", "the filter hides 1")
+    assert not page.text("dialog [role=status]") and api.status("GET", "spaces?name=twice") == 404, "Enter has sent the form"
     tick(page, "ann")
     page.finish("Add")
     assert "twice.owner" in api.send("GET", "users?name=ann")["roles"]
@@ -202,7 +209,7 @@ def warns_of_failed_logout(page: Page, _: Api) -> None:
     """Other errors and other views do not replace the warning that a token still works."""
     with page.blocking(""):
         page.click("Log out")
-        page.sees(".node", "does not answer")
+        page.sees("main", "does not answer")
         page.open("members")
         page.sees("main", "does not answer")
     page.sees(".members", "up to date")

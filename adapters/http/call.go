@@ -30,6 +30,10 @@ type call struct {
 	account  *account
 	outages  *sdk.OutageSignal
 	warnings *warnings
+	receipts *receipts
+	receipt  *receipt // gets the answer; nil for most requests
+
+	unchecked bool // the member could not check the login, so the caller may learn only the state of the members
 }
 
 // until returns the same request with another context, for work that outlasts the usual time for an answer.

@@ -49,6 +49,9 @@
 // The known names are localhost, all IP addresses, the machine's name, and the hosts in the settings listen.http,
 // cluster.clients and http.hosts. With TLS, the server accepts every name.
 //
+// The console's writes have IDs, and the port keeps their answers for a while; see receipts.go. A marker node cannot do
+// that job: it needs a path that the user may write, and a change of accounts, rules or sessions cannot create a node.
+//
 // The console keeps its token in the tab's storage, so a login survives a reload. It discards the token after one hour,
 // even a pasted token that is valid for longer.
 package http

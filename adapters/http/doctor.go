@@ -61,7 +61,7 @@ func (h members) getDoctor(c *call) (any, error) {
 // audience returns how much the caller may learn, or an error if it may not read the members. A server that opens no session
 // cannot check that permission, so it treats every caller as the audience Public.
 func (h members) audience(c *call) (Audience, error) {
-	if !serving(c) {
+	if c.unchecked || !serving(c) {
 		return Public, nil
 	}
 	super := false

@@ -184,6 +184,11 @@ func (g *logins) admit(c *call) error {
 	return &failure{http.StatusUnauthorized, "AuthRequired", "this server requires " + requiredLogin(g.require.Schemes)}
 }
 
+// passesTLS reports whether the caller has a client certificate, or the server accepts other logins too.
+func (g *logins) passesTLS(c *call) bool {
+	return c.login.subject != "" || !slices.Equal(g.require.Schemes, []string{"x509"})
+}
+
 // requiredLogin names what a caller must send to prove one of the schemes.
 func requiredLogin(schemes []string) string {
 	if slices.Equal(schemes, []string{"x509"}) {

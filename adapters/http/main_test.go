@@ -259,6 +259,9 @@ func compare(t testing.TB, request *nethttp.Request, body string, got answer) {
 		schema{"#/components/schemas/Problem"}.check(t, got.text)
 		return
 	}
+	if request.URL.Path == "/console/answer" { // it is no part of the API
+		return
+	}
 	method, known := described.Paths[request.URL.Path][strings.ToLower(request.Method)]
 	if !known {
 		t.Errorf("%s %s is not described", request.Method, request.URL.Path)

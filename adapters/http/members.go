@@ -43,6 +43,7 @@ type member struct {
 }
 
 // getMembers answers also while the server serves no sessions, and then leaves out the versions and the disks.
+// A caller whose login the server cannot check gets no addresses either.
 func (h members) getMembers(c *call) (any, error) {
 	audience, err := h.audience(c)
 	if err != nil {
@@ -55,6 +56,9 @@ func (h members) getMembers(c *call) (any, error) {
 	states := h.host.MemberStates(c.ctx)
 	members := []member{}
 	for _, m := range states {
+		if c.unchecked {
+			m.Addr, m.Clients = "", ""
+		}
 		var v Vitals
 		if m.Problem == "" { // otherwise the vitals are from before the failure
 			v = vitals[m.ID]

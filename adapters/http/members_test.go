@@ -97,6 +97,33 @@ func TestMembersHaveVitalsUnlessTheyAreDown(t *testing.T) {
 	})
 }
 
+// startingHost has not met a leader since its start, and so cannot check a login.
+type startingHost struct{ troubledHost }
+
+func (startingHost) LogIn(context.Context, sdk.Credentials) ([]sdk.Identity, error) {
+	return nil, sdk.ErrNotServing
+}
+
+func (startingHost) MemberStates(context.Context) []sdk.MemberState {
+	return []sdk.MemberState{{Member: sdk.Member{ID: "dead", Addr: "10.0.0.2:1", Clients: "10.0.0.2:2"}, Problem: "gone"}}
+}
+
+func TestMemberThatChecksNoLoginNamesOnlyTheMembers(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node := open(t, core.Config{})
+		host, cfg := startingHost{troubledHost{node, true}}, http.Config{Require: []string{"sasl"}, Doctor: echoDoctor{}}
+		a := serve(t, host, cfg)
+		for _, caller := range []*api{a, a.as("ann", "secret")} {
+			caller.has("GET", "/v1/members", "", `{"id":"dead","peer":"","observer":false`)
+			for _, address := range []string{"/v1/whoami", "/v1/status", "/v1/doctor", "/v1/node?path=/"} {
+				caller.fails("GET", address, "", 503, "ConnectionLoss")
+			}
+		}
+		serve(t, node, cfg).fails("GET", "/v1/members", "", 401, "AuthRequired")
+		serve(t, host, http.Config{Require: []string{"x509"}}).fails("GET", "/v1/members", "", 503, "ConnectionLoss")
+	})
+}
+
 // namingDoctor names the caller in its only finding.
 type namingDoctor struct{ echoDoctor }
 

@@ -83,6 +83,7 @@ func (c *call) prepare(status int, body any) (*reply, error) {
 
 // send writes a reply to the end, so that net/http does not wait for the client after the account is closed.
 func (c *call) send(r *reply) {
+	c.receipts.end(c.receipt, r)
 	c.w.Header().Set("Content-Type", r.contentType)
 	c.w.Header().Set("Content-Length", strconv.Itoa(len(r.body)))
 	if c.account.givenUp() != nil {

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -25,6 +26,7 @@ type router struct {
 	blank   call               // has what all calls share
 
 	providers func() []Provider // may be nil
+	receipts  receipts
 }
 
 // newRouter gives each handler its part of the configuration. The sessions end with serving, and the requests that last with
@@ -78,12 +80,19 @@ func (h *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if outage, _ := h.blank.outages.Current(); outage != sdk.NoOutage && !isOfConsole(r) {
 		header.Set("Connection", "close") // a balancer can then choose another member
 	}
+	if needsReceipt(r) {
+		var cancel context.CancelFunc
+		r, cancel = outlastConnection(r)
+		defer cancel()
+	}
 	account := openAccount(h.blank.callers.host, w, r)
 	defer account.close()
 	ctx, cancel := context.WithTimeout(account.ctx, answerTimeout)
 	defer cancel()
 	c := h.blank.until(ctx)
 	c.w, c.r, c.account, c.warnings = w, r.WithContext(account.ctx), account, new(warnings)
+	c.receipts = &h.receipts
+	defer func() { h.receipts.end(c.receipt, nil) }() // if the handler has sent its answer itself
 	switch reply, err := h.serve(c); {
 	case err != nil && err != errLate && account.givenUp() != nil:
 		c.fail(err, account.givenUp())
@@ -104,6 +113,14 @@ func (h *router) serve(c *call) (*reply, error) {
 	}
 	if err := h.sites.checkOrigin(c.r); err != nil {
 		return nil, err
+	}
+	if c.r.Method == http.MethodGet && c.r.URL.Path == receiptAddress {
+		return h.receipts.find(c.r).await(c)
+	}
+	if needsReceipt(c.r) {
+		if first := h.receipts.find(c.r); first != nil { // before the login, which the first request may have ended
+			return first.await(c)
+		}
 	}
 	var methods []string
 	for _, route := range h.routes {
@@ -126,6 +143,13 @@ func (h *router) serve(c *call) (*reply, error) {
 func (h *router) take(c *call, route route) (*reply, error) {
 	if err := h.accept(c, route); err != nil {
 		return nil, err
+	}
+	if needsReceipt(c.r) {
+		receipt, isNew := h.receipts.begin(c.r)
+		if !isNew {
+			return receipt.await(c)
+		}
+		c.receipt = receipt
 	}
 	release, err := h.place(c, route.class)
 	if err != nil {
@@ -167,11 +191,15 @@ func (h *router) accept(c *call, route route) error {
 	if err := c.account.charge(c.ctx, sdk.ForWork, 0); err != nil { // a wait for the login guard is no stall
 		return err
 	}
-	if err := h.logins.identify(c); err != nil {
+	switch err := h.logins.identify(c); {
+	case err == nil:
+		c.login.user = access.FindUser(c.ctx, h.logins.host, c.proof.who)
+		budget.SetUser(c.account.client, c.login.user)
+	case route.address == "GET /v1/members" && errors.Is(err, sdk.ErrNotServing) && h.logins.passesTLS(c):
+		c.unchecked = true // an operator must find the dead members when nobody can log in
+	default:
 		return err
 	}
-	c.login.user = access.FindUser(c.ctx, h.logins.host, c.proof.who)
-	budget.SetUser(c.account.client, c.login.user)
 	if err := refuseConditionHeaders(c.r); err != nil {
 		return err
 	}

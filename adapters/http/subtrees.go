@@ -45,6 +45,7 @@ type WriteOptions struct {
 	Overwrite bool `json:"overwrite"` // otherwise nothing is written if one of the nodes exists
 	Delete    bool `json:"-"`         // a copy deletes the nodes that its source lacks
 	Move      bool `json:"-"`         // the transaction of a copy deletes its source
+	Parents   bool `json:"-"`         // a copy creates the missing parents of its destination
 	PlanOptions
 }
 
@@ -138,10 +139,11 @@ func (s subtrees) importTree(c *call) (any, error) {
 
 // copying is the body of a request for a copy.
 type copying struct {
-	From   string `json:"from"`
-	To     string `json:"to"`
-	Delete bool   `json:"delete"`
-	Move   bool   `json:"move"`
+	From    string `json:"from"`
+	To      string `json:"to"`
+	Delete  bool   `json:"delete"`
+	Move    bool   `json:"move"`
+	Parents bool   `json:"parents"`
 	WriteOptions
 }
 
@@ -161,6 +163,7 @@ func (s subtrees) copyTree(c *call, wanted *copying) (any, error) {
 		return nil, bad("a move is always one transaction; leave out split")
 	}
 	wanted.WriteOptions.Delete, wanted.WriteOptions.Move = wanted.Delete, wanted.Move
+	wanted.WriteOptions.Parents = wanted.Parents
 	return s.subtreeTask(c, wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {
 		return s.work.Copy(ctx, caller, wanted.From, wanted.To, wanted.WriteOptions)
 	})

@@ -1,10 +1,9 @@
 // The dialogs that write an ACL: for a node that exists, for a new child, and for a node that was deleted.
 
 import * as api from "./api.js";
-import { holds, readIfExists } from "./data.js";
+import { readIfExists } from "./data.js";
 import { Dialog } from "./dialog.js";
-import { field, join, say } from "./dom.js";
-import { verified } from "./drafts.js";
+import { cleanPath, field, isWithin, join, parentOf, say } from "./dom.js";
 import { hidesHash, may } from "./permissions.js";
 
 const help = () => say("quiet", "Entries are written as for “grove setacl”, such as “sasl:grafana:r”, on lines or between commas. The letters are " +
@@ -58,19 +57,18 @@ export async function editPermissions(path, caller) {
     const acl = parse(dialog.field("entries").value, before);
     if (!may(caller, acl, "a") && !confirm("You could not change these permissions again. Save them anyway?")) return false;
     // The version of an ACL begins at 0 again when the node is deleted and created again.
-    const isMade = async () => format((await api.get("acl", { path })).acl) === format(acl), now = (await api.get("acl", { path, sync: true })).stat;
+    const now = (await api.get("acl", { path, sync: true })).stat;
     if (now.czxid !== stat.czxid || now.aversion !== stat.aversion) {
-      if (await isMade()) return; // by an earlier attempt without an answer
       throw new Error("the node or its permissions have changed meanwhile. Open this dialog again.");
     }
-    await verified(api.put("acl", { path, acl, version: stat.aversion }), isMade);
+    await dialog.writer.put("acl", { path, acl, version: stat.aversion });
   });
 }
 
 /** Creates a node with its missing parents. @param {string} path @param {string} data @param {object[]} [acl] @param {object[]} checks */
-async function create(path, data, acl, checks = []) {
+async function create(writer, path, data, acl, checks = []) {
   if (await readIfExists(path).catch(() => null)) throw new Error(`${path} exists.`);
-  await verified(api.transact([...checks, { op: "check", path, absent: true }, { op: "put", path, data, acl }]), () => holds(path, data));
+  await writer.transact([...checks, { op: "check", path, absent: true }, { op: "put", path, data, acl }]);
 }
 
 /** Lets the user create a node below a parent, which begins with the ACL of its parent. The promise has its path, or "". */
@@ -82,20 +80,22 @@ export async function createChild(parent, suggested = "") {
     field("Name, or a path such as prod/db", "name", { required: true, autofocus: true, value: suggested }), field("Data", "data", { rows: 5 }),
     field("Permissions, at first those of the parent", "entries", { rows: 3, value: inherited }), help(),
   ], { wide: true }).run(async (dialog) => {
-    const [name, data, entries] = ["name", "data", "entries"].map((key) => dialog.field(key).value), path = join(parent, name);
+    const [name, data, entries] = ["name", "data", "entries"].map((key) => dialog.field(key).value);
+    const path = cleanPath(name.startsWith("/") ? name : join(parent, name));
+    if (!isWithin(path, parent)) throw new Error(`${path} is not below ${parent}. Leave out the first slash to create ${cleanPath(join(parent, name))}.`);
     // Only the server can copy an ACL that it hides in part or in whole, or knows the nearest parent of a longer path. A put does both.
-    const inherits = entries === inherited && (acl.length === 0 || acl.some(hidesHash) || name.includes("/")), own = inherits ? undefined : parse(entries, acl);
-    await create(path, data, own, acl.length > 0 ? [{ op: "check", path: parent }] : []);
+    const inherits = entries === inherited && (acl.length === 0 || acl.some(hidesHash) || parentOf(path) !== parent), own = inherits ? undefined : parse(entries, acl);
+    await create(dialog.writer, path, data, own, acl.length > 0 ? [{ op: "check", path: parent }] : []);
     created = path;
   });
   return created;
 }
 
 /** Lets the user create a deleted node again with some data, at first with its last ACL. The promise says whether it is created. */
-export function createAgain(path, data, last) {
-  return new Dialog(`Create ${path} again`, "Create", [
+export function createAgain(path, data, last, message) {
+  const dialog = new Dialog(`Create ${path} again`, "Create", [
     field("Permissions, at first its last ones. Missing parents get them too", "entries", { rows: 3, value: format(last), autofocus: true }), help(),
-  ], { wide: true }).run(async (dialog) => {
-    await create(path, data, parse(dialog.field("entries").value, last));
-  });
+  ], { wide: true });
+  dialog.field("reason").value = message;
+  return dialog.run(() => create(dialog.writer, path, data, parse(dialog.field("entries").value, last)));
 }

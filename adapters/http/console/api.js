@@ -53,7 +53,7 @@ export function setLogin(login, onRefusal) {
 /** Asks what a login would gain near a path. It sends one request, because a server counts each with a wrong password. */
 export async function tryLogin(login, path) {
   try {
-    return await (await send("GET", "whoami", { path, sync: false }, undefined, undefined, login)).json();
+    return await (await send("GET", "whoami", { path, sync: false }, { login })).json();
   } catch (error) {
     if (error.status !== 400 || path === "/") throw error;
     return tryLogin(login, "/"); // the address of the page has no valid path
@@ -61,13 +61,15 @@ export async function tryLogin(login, path) {
 }
 
 /** Lets a token revoke itself. The request outlasts the page. */
-export const revoke = (id, login) => send("DELETE", "tokens", { id }, undefined, AbortSignal.timeout(8000), login, true);
+export const revoke = (id, login) => send("DELETE", "tokens", { id }, { signal: AbortSignal.timeout(8000), login, keepalive: true });
 
-async function send(method, path, query, body, signal, trial, keepalive = false) {
+/** Sends one request. A login in the options replaces that of the page, and id names a write. */
+async function send(method, path, query, { body, signal, login: trial, keepalive = false, id } = {}) {
   const login = trial ?? authorization;
   const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== undefined));
   const headers = { "Grove-Console": "1" }; // a page of another site cannot send it
   if (login) headers.Authorization = login;
+  if (id) headers["Grove-Request"] = id;
   if (body !== undefined) headers["Content-Type"] = "application/json";
   let response;
   try {
@@ -81,14 +83,38 @@ async function send(method, path, query, body, signal, trial, keepalive = false)
   const problem = await response.json().catch(() => null);
   const failure = problem?.error && problem.message ? new Failure(response.status, problem.error, problem.message, problem.unknown_outcome === true)
     : noAnswer(method, response.status, `the server or a proxy answers with status ${response.status}`);
+  failure.fromReceipt = response.headers.has("Grove-Receipt");
   const refusesLogin = failure.status === 401 || failure.name === "Busy" && failure.status === 429;
   if (refusesLogin && login && !trial && login === authorization) refused(failure);
   throw failure;
 }
 
+const pausesBeforeAsking = [0, 500, 1500]; // milliseconds
+
+/** Sends a write, and returns its answer. If the answer is lost, the page asks the member for the answer to this very request. */
+async function confirmed(method, path, query, body, login) {
+  const id = body?.dry_run ? undefined : crypto.getRandomValues(new Uint32Array(4)).join("-"), sender = login ?? authorization;
+  const decode = (response) => response.json().catch(() => Promise.reject(noAnswer(method)));
+  try {
+    return await decode(await send(method, path, query, { body, login, id }));
+  } catch (lost) {
+    if (!id || lost.name !== "NoAnswer" || !lost.unknown) throw lost;
+    for (const pause of pausesBeforeAsking) {
+      await sleep(pause);
+      try {
+        const response = await send("GET", "../console/answer", {}, { login: sender, id });
+        if (response.headers.has("Grove-Receipt")) return await decode(response);
+      } catch (error) {
+        if (error.fromReceipt && error.name !== "NoAnswer") throw error;
+      }
+    }
+    throw lost;
+  }
+}
+
 /** Returns the answer to a write, and shows its warnings of validators. The answer to a copy has them as texts, among others. */
 async function write(...request) {
-  const login = authorization, answer = await (await send(...request)).json().catch(() => Promise.reject(noAnswer(request[0])));
+  const login = authorization, answer = await confirmed(...request);
   if (login !== authorization) throw new Failure(401, "LoginEnded", "the last login's change was made", true); // the answer may have a token
   const needsPath = ({ validator, path, reason }) => !reason.startsWith(`${path}: `) && path !== rulePath(validator);
   const describe = (one) => `warning of ${one.validator}: ${needsPath(one) ? `${one.path}: ` : ""}${one.reason}`;
@@ -99,7 +125,7 @@ async function write(...request) {
 /** Returns the answer to a read. @param {string} path */
 export async function get(path, query = {}, signal = undefined) {
   try {
-    return await (await send("GET", path, query, undefined, signal)).json().catch((error) => Promise.reject(signal?.aborted ? error : noAnswer("GET")));
+    return await (await send("GET", path, query, { signal })).json().catch((error) => Promise.reject(signal?.aborted ? error : noAnswer("GET")));
   } catch (error) {
     readFailed ||= error.temporary;
     throw error;
@@ -120,19 +146,44 @@ export async function getAll(route, query = {}, signal = undefined) {
   return { entries, more: Boolean(pages.at(-1).next), pages };
 }
 
-export const compute = async (path, body) => (await send("POST", path, {}, body)).json(); // changes nothing
-export const post = (path, body, login = undefined) => write("POST", path, {}, body, undefined, login);
-export const change = (path, query, body, login = undefined) => write("PATCH", path, query, body, undefined, login);
-export const put = (path, body) => write("PUT", path, {}, body);
-export const remove = (path, query) => write("DELETE", path, query);
+export const compute = async (path, body) => (await send("POST", path, {}, { body })).json(); // changes nothing
+export const post = (path, body, login = undefined) => write("POST", path, {}, body, login); // for a login or a trial
 
-/** Makes operations in one transaction. An error does not number the operations, which the user has not seen. */
-export async function transact(ops) {
-  try {
-    return await post("multi", { ops });
-  } catch (error) {
-    error.message = error.message.replace(/^ops\[\d+\]: /, "");
-    throw error;
+/** Sends the writes of a form, each with the message that the user has typed there. */
+export class Writer {
+  /** @param {HTMLInputElement} input has the message */
+  constructor(input) {
+    this.input = input;
+  }
+
+  send(method, path, query, body = undefined, login = undefined) {
+    return write(method, path, { ...query, message: this.input.value.trim() || undefined }, body, login);
+  }
+
+  post(path, body, login = undefined) {
+    return this.send("POST", path, {}, body, login);
+  }
+
+  change(path, query, body, login = undefined) {
+    return this.send("PATCH", path, query, body, login);
+  }
+
+  put(path, body) {
+    return this.send("PUT", path, {}, body);
+  }
+
+  remove(path, query) {
+    return this.send("DELETE", path, query);
+  }
+
+  /** Makes operations in one transaction. An error does not number the operations, which the user has not seen. */
+  async transact(ops) {
+    try {
+      return await this.post("multi", { ops });
+    } catch (error) {
+      error.message = error.message.replace(/^ops\[\d+\]: /, "");
+      throw error;
+    }
   }
 }
 
@@ -144,12 +195,12 @@ export async function watch(on, signal) {
   let since;
   while (!signal.aborted) {
     try {
-      const response = await send("GET", "watch", { since }, undefined, signal);
+      const response = await send("GET", "watch", { since }, { signal });
       for await (const event of events(response.body, sharesConnections)) {
         since = event.id ?? since;
         if (event.name) on(event.name, JSON.parse(event.data));
       }
-    } catch (error) {
+    } catch {
       if (signal.aborted) return;
     }
     await sleep(700);

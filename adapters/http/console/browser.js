@@ -1,7 +1,7 @@
 // The view Nodes: the tree, the chosen node, and the latest changes.
 
 import * as api from "./api.js";
-import { button, element, fill, link, nodeLink, parentOf } from "./dom.js";
+import { button, cleanPath, element, fill, isWithin, link, nodeLink, parentOf } from "./dom.js";
 import { NodeView } from "./node.js";
 import { fail } from "./notice.js";
 import { throttled } from "./poll.js";
@@ -32,7 +32,7 @@ export class Browser {
 
   go(event) {
     event.preventDefault();
-    location.hash = link("/" + this.goTo.value.split("/").filter(Boolean).join("/"));
+    location.hash = link(cleanPath(this.goTo.value));
     this.goTo.blur();
   }
 
@@ -70,6 +70,7 @@ export class Browser {
       this.node.hosts.notice(content.changes);
       const concerns = ({ kind, path }) => path === this.node.path || kind !== "changed" && parentOf(path) === this.node.path;
       if (content.changes.some(concerns)) this.refreshNode();
+      if (content.changes.some(({ path }) => isWithin(path, this.node.path))) this.node.transactions?.refresh();
       this.news = [...content.changes.slice(-mostNews).map((change) => ({ ...change, time: content.time })), ...this.news].slice(0, mostNews);
       this.showNews();
     }, this.watching.signal);

@@ -2,7 +2,7 @@
 
 import { allRights, manages, pages } from "./access.js";
 import * as api from "./api.js";
-import { badge, element, field, fill, say } from "./dom.js";
+import { badge, cleanPath, element, field, fill, say } from "./dom.js";
 
 export class Can {
   /** account says who uses the page. */
@@ -34,7 +34,7 @@ export class Can {
 
   async ask() {
     const mine = ++this.asked, valueOf = (label) => !label.hidden && label.control.value || undefined;
-    const answer = await api.get("can", { user: valueOf(this.user), operation: this.operation.value, path: valueOf(this.path), sync: true }).then(
+    const answer = await api.get("can", { user: valueOf(this.user), operation: this.operation.value, path: valueOf(this.path) && cleanPath(valueOf(this.path)), sync: true }).then(
       ({ allowed, because }) => say("", allowed ? badge("good", "yes") : badge("error", "no"), " ", because), (error) => say("error", error.message));
     if (mine === this.asked) fill(this.answer, answer);
   }

@@ -90,9 +90,6 @@ export async function read(route, query) {
   return { ...answer, bytes: bytesOf(answer) ?? new Uint8Array() };
 }
 
-/** Reports whether a node has some data now. @param {string} path @param {string | Uint8Array} data */
-export const holds = async (path, data) => isSame((await read("node", { path })).bytes, encode(data));
-
 /** Reads a node, or returns null if it is missing. @param {string} path */
 export const readIfExists = (path) => read("node", { path }).catch((error) => (error.name === "NoNode" ? null : Promise.reject(error)));
 

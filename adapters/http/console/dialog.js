@@ -2,28 +2,38 @@
 
 import { button, element, fill } from "./dom.js";
 import { locked, mayDrop, outcome, protect } from "./drafts.js";
+import { messageField } from "./message.js";
 import { fail, inform } from "./notice.js";
 
 const readingTime = 1000; // milliseconds
 
 export class Dialog {
-  /** With protects false, the dialog saves nothing, and Cancel drops the typed text without a question. */
-  constructor(title, action, content, { danger = false, wide = false, protects = true } = {}) {
+  /**
+   * With protects false, the dialog saves nothing, and Cancel drops the typed text without a question.
+   * A dialog that writes has a field for a message, and sends its writes with this.writer.
+   */
+  constructor(title, action, content, { danger = false, wide = false, protects = true, writes = protects } = {}) {
+    const message = writes ? messageField() : {};
+    this.writer = message.writer;
     this.primary = element("button", { class: danger ? "primary danger" : "primary" }, action);
     this.result = element("div", { class: "result", "aria-live": "polite" });
     this.error = element("p", { class: "error", role: "alert" });
-    this.fields = element("fieldset", {}, content, this.result);
+    this.fields = element("fieldset", {}, content, this.result, message.view);
     this.progress = element("span", { class: "quiet", role: "status" });
-    this.form = element("form", {}, element("h2", {}, title), this.fields, this.error,
+    this.form = element("form", {}, element("h2", {}, title), element("div", { class: "fields" }, this.fields), this.error,
       element("div", { class: "buttons" }, this.progress, button("Cancel", () => this.cancel()), this.primary));
     this.element = element("dialog", { class: wide && "wide" }, this.form);
     const initial = this.typed();
     this.isTyped = () => protects && this.typed() !== initial;
-    Object.assign(this, { title, protects, busy: false, saving: false, previewed: 0 });
+    Object.assign(this, { title, protects, busy: false, saving: false, doubtful: false, previewed: 0 });
   }
 
   typed() {
     return JSON.stringify([...this.form.querySelectorAll("textarea, input:not([type])")].map((input) => input.value));
+  }
+
+  retitle(title) {
+    this.title = this.form.querySelector("h2").textContent = title;
   }
 
   /** Returns a field by its name. */
@@ -102,8 +112,8 @@ export class Dialog {
     };
     const done = this.run(() => (!seen ? again() : write(seen).catch(async (error) => {
       if (!["BadVersion", "NoNode"].includes(error.name)) throw error;
-      await again();
-      throw new Error("another client has made a change since the preview. This is the new preview.");
+      await again().catch((failure) => Promise.reject(failure.temporary ? error : failure));
+      throw new Error(`${this.doubtful ? "somebody" : "another client"} has made a change since the preview. This is the new preview.`);
     })));
     this.form.addEventListener("change", () => this.attempt(again));
     if (this.form.checkValidity()) this.attempt(again);
@@ -123,7 +133,9 @@ export class Dialog {
     try {
       await locked(this.fields, this.primary, action);
     } catch (error) {
-      const message = saves ? outcome(error, this.done()) : error.message.replace("; the change may have been made", "");
+      const doubt = this.doubtful && !error.unknown ? " (Your earlier attempt got no answer, and may have been made.)" : "";
+      const message = saves ? outcome(error, this.done()) + doubt : error.message.replace("; the change may have been made", "");
+      this.doubtful ||= saves && error.unknown;
       if (this.element.open) fill(this.error, message);
       else if (saves) fail(new Error(`${this.title} – ${message}`));
     } finally {

@@ -131,6 +131,16 @@ export function join(parent, name) {
   return parent === "/" ? "/" + name : parent + "/" + name;
 }
 
+/** A typed path with one slash before each name, and none at its end. */
+export function cleanPath(text) {
+  return "/" + text.split("/").filter(Boolean).join("/");
+}
+
+/** A transaction, spelled as the commands print it. @param {number} zxid */
+export function zxidText(zxid) {
+  return `0x${zxid.toString(16)}`;
+}
+
 /** Reports whether a path is a root, or lies below it. */
 export function isWithin(path, root) {
   return path === root || path.startsWith(join(root, ""));

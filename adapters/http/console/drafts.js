@@ -1,7 +1,6 @@
 // Typed text that is not saved yet, and saves that still run. The page asks before it drops either.
 
 const drafts = new Set();
-const usualConflicts = ["BadVersion", "NodeExists", "NoNode"];
 
 /** Asks before the tab is closed or reloaded while isTyped() is true. It returns a function that ends this. */
 export function protect(isTyped) {
@@ -30,27 +29,6 @@ export async function locked(fields, main, work) {
     main.ariaDisabled = null;
     if (focused && document.activeElement === main) focused.focus({ preventScroll: true });
   }
-}
-
-/**
- * Waits for a write. If it ends without an answer or with a conflict, isMade() looks at the server: a browser repeats a
- * request whose connection breaks, so the conflict can be with the write itself.
- * @param {Promise<any>} write @param {() => Promise<boolean>} isMade @param {string[]} conflicts names of errors
- */
-export function verified(write, isMade, conflicts = usualConflicts) {
-  return write.catch(async (error) => {
-    const doubtful = error.unknown || conflicts.includes(error.name);
-    if (!doubtful || !await isMade().catch(() => false)) throw error;
-  });
-}
-
-/**
- * Like verified, for a write that must fail if isMade() is true already. The repeat of a write can also meet the password
- * that the write has ended.
- * @param {() => Promise<any>} write @param {() => Promise<boolean>} isMade
- */
-export async function verifiedChange(write, isMade) {
-  return await isMade().catch(() => true) ? write() : verified(write(), isMade, [...usualConflicts, "AuthFailed"]);
 }
 
 /** Says how a failed write has ended. @param {Error & {unknown?: boolean}} error @param {string} done such as "saved" */

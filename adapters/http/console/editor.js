@@ -1,13 +1,13 @@
 // The editor and the upload for the data of a node. The editor writes nothing unless the text was changed, and only onto the data that it has shown.
 
 import { createAgain } from "./acl.js";
-import * as api from "./api.js";
 import { Code } from "./code.js";
-import { base64Of, difference, holds, isHuge, read, readIfExists, textOf } from "./data.js";
+import { base64Of, difference, isHuge, read, readIfExists, textOf } from "./data.js";
 import { Dialog } from "./dialog.js";
 import { button, checkbox, element, field, fill } from "./dom.js";
-import { locked, mayDrop, outcome, protect, verified } from "./drafts.js";
+import { locked, mayDrop, outcome, protect } from "./drafts.js";
 import { indent, isDocument, mostColored, oneLineLike, syntaxError } from "./json.js";
+import { messageField } from "./message.js";
 import { fail, inform } from "./notice.js";
 
 /** Reports whether a text has ends of lines that a textarea would change. */
@@ -17,11 +17,11 @@ export function mixesLineEnds(text) {
 
 /**
  * Replaces the data that a node had when it was read. A version repeats when the node is created again, and an mzxid does not.
- * @param {{path: string, stat: {mzxid: number}}} node @param {string | Uint8Array} data
+ * @param {import("./api.js").Writer} writer @param {{path: string, stat: {mzxid: number}}} node @param {string | Uint8Array} data
  */
-function replace({ path, stat }, data) {
+function replace(writer, { path, stat }, data) {
   const content = typeof data === "string" ? { data } : { data_base64: base64Of(data) };
-  return verified(api.transact([{ op: "check", path, mzxid: stat.mzxid }, { op: "set", path, ...content }]), () => holds(path, data));
+  return writer.transact([{ op: "check", path, mzxid: stat.mzxid }, { op: "set", path, ...content }]);
 }
 
 /** Lets the user replace the data of a node with the bytes of a file. @param {string} path */
@@ -33,7 +33,7 @@ export function upload(path) {
     const data = new Uint8Array(await file.arrayBuffer()), node = await read("node", { path });
     dialog.show("Save", difference(node.bytes, data));
     return { node, data };
-  }, ({ node, data }) => replace(node, data));
+  }, ({ node, data }) => replace(dialog.writer, node, data));
 }
 
 export class Editor {
@@ -52,7 +52,8 @@ export class Editor {
     this.changes = element("div");
     this.keepsLine = checkbox("Save on one line, as it is stored", "line", true);
     this.primary = button("Save", () => this.save(), { class: "primary", title: "Ctrl+Enter" });
-    this.fields = element("fieldset", {}, this.problem, this.code.view);
+    this.message = messageField();
+    this.fields = element("fieldset", {}, this.problem, this.code.view, this.message.view);
     this.tools = element("fieldset", { class: "buttons" }, button("Compare", () => this.compare()), button("Indent", () => this.indent()), this.oneLine && this.keepsLine);
     this.view = element("div", { class: "editor", keydown: (event) => this.key(event), input: () => this.typed() }, this.fields,
       element("div", { class: "buttons" }, this.primary, button("Cancel", () => this.cancel(), { title: "Escape" }), this.tools, this.state), this.changes);
@@ -68,10 +69,10 @@ export class Editor {
     return this.code.value !== this.initial;
   }
 
-  /** Returns the text as it would be stored. */
+  /** Returns the text as it would be stored. Only valid JSON goes on one line: in other text, a line break can separate two values. */
   data() {
     const typed = this.code.value;
-    if (this.oneLine && this.keepsLine.firstChild.checked) return this.mark + this.oneLine(typed);
+    if (this.oneLine && this.keepsLine.firstChild.checked && isDocument(typed)) return this.mark + this.oneLine(typed);
     return this.mark + (this.windows ? typed.replaceAll("\n", "\r\n") : typed);
   }
 
@@ -125,9 +126,9 @@ export class Editor {
     this.saving = this.tools.disabled = true;
     fill(this.problem);
     fill(this.state, "Saving …");
-    const error = await locked(this.fields, this.primary, () => replace(this.node, data)).then(() => null, (failure) => failure);
+    const error = await locked(this.fields, this.primary, () => replace(this.message.writer, this.node, data)).then(() => null, (failure) => failure);
     this.saving = this.tools.disabled = false;
-    if (!error) return this.saved();
+    if (!error) return this.finish(`Saved ${path}.`);
     if (!this.view.isConnected) return fail(new Error(`${path} – ${outcome(error, "saved")}`));
     this.check();
     if (error.unknown) this.doubtful = data; // it may still arrive
@@ -135,24 +136,24 @@ export class Editor {
     if (error.unknown || ["BadVersion", "NoNode"].includes(error.name)) await this.notice();
   }
 
-  saved() {
-    inform(`Saved ${this.node.path}.`);
+  finish(news) {
+    inform(news);
     this.close();
   }
 
-  /** Looks whether the data of the node has changed, and whether that was a save of this editor without an answer. */
+  /** Looks whether the data of the node has changed, and whether it is now the text of a save without an answer. */
   async notice() {
     const known = this.node, now = await readIfExists(known.path).catch(() => known);
     if (this.saving || known !== this.node || now?.stat.mzxid === known.stat.mzxid) return;
     if (!now) return this.deleted();
     if (textOf(now.bytes) !== this.doubtful) return this.conflict();
-    if (this.doubtful === this.data()) return this.saved();
+    if (this.doubtful === this.data()) return this.finish(`${known.path} now has your text, from your save or from another client.`);
     Object.assign(this, { node: now, stored: this.doubtful, initial: null, doubtful: undefined });
-    fill(this.problem, "Your last save has arrived. What you have typed since then is not saved yet.");
+    fill(this.problem, "The node now has the text of your last save. What you have typed since then is not saved yet.");
   }
 
   deleted() {
-    const again = async () => { if (await createAgain(this.node.path, this.data(), this.acl)) this.close(); };
+    const again = async () => { if (await createAgain(this.node.path, this.data(), this.acl, this.message.view.control.value)) this.close(); };
     fill(this.problem, "The node was deleted meanwhile, so your text is not saved. ", button("Create it again with your text", again));
   }
 

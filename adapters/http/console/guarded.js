@@ -4,7 +4,6 @@ import { report } from "./access.js";
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { count, element, say } from "./dom.js";
-import { verified, verifiedChange } from "./drafts.js";
 import { heldBy } from "./holders.js";
 
 const kinds = { users: "account", roles: "role", spaces: "space" };
@@ -15,26 +14,20 @@ export async function review(verb, route, name) {
   return { entry: answer[`${kinds[route]}s`][0], ...answer.effects };
 }
 
-/** Adds an entry. The answer is undefined if it was lost. @param {string} route @param {{name: string}} entry */
-export function add(route, entry) {
-  const exists = () => api.get(route, { name: entry.name }).then(() => true, (error) => (error.name === "NoNode" ? false : Promise.reject(error)));
-  return verifiedChange(() => api.post(route, entry), exists);
-}
-
 /**
  * Saves the values that the user has changed. It refuses if another client has changed one of them too.
- * @param {string} route @param {any} shown the entry in the dialog @param {(entry: any) => object} valuesOf has the keys of wanted
+ * @param {api.Writer} writer @param {string} route @param {any} shown the entry in the dialog @param {(entry: any) => object} valuesOf has the keys of wanted
  * @param {object} wanted @param {object} [change] the request, if that is not the changed part of wanted
  */
-export async function saveChange(route, shown, valuesOf, wanted, change = undefined) {
+export async function saveChange(writer, route, shown, valuesOf, wanted, change = undefined) {
   const { name } = shown, differs = (entry, values) => (key) => JSON.stringify(valuesOf(entry)[key]) !== JSON.stringify(values[key]);
   const keys = Object.keys(wanted).filter(differs(shown, wanted)), { entry, guard } = await review("change", route, name);
   if (entry.created !== shown.created || entry.path !== shown.path) throw new Error(`another client has removed ${name}, and added it again.`);
-  if (!keys.some(differs(entry, wanted))) return;
+  if (!keys.some(differs(entry, wanted))) return report(`${name} already has these values.`);
   const clash = keys.find(differs(entry, valuesOf(shown)));
   if (clash) throw new Error(`another client has changed ${clash} to “${valuesOf(entry)[clash]}” meanwhile. Cancel, and edit ${name} again.`);
-  const write = api.change(route, { name, guard }, change ?? Object.fromEntries(keys.map((key) => [key, wanted[key]])));
-  report(`Changed ${name}.`, await verified(write, async () => !keys.some(differs(await api.get(route, { name }), wanted))));
+  const write = writer.change(route, { name, guard }, change ?? Object.fromEntries(keys.map((key) => [key, wanted[key]])));
+  report(`Changed ${name}.`, await write);
 }
 
 /** Lists what a removal deletes, and then what it changes. @param {any} effects from review */
@@ -49,15 +42,18 @@ function losses({ accounts, tokens, logins, consumers, streams, rules, modules, 
     item("Users that lose a role", holders), item("Roles that lose their grants in it", narrowed));
 }
 
-/** Asks before it removes an entry. @param {string} route @param {string} name @param {string} text @param {Element} [force] a checkbox */
-export function remove(route, name, text, force = undefined) {
+/**
+ * Asks before it removes an entry.
+ * @param {string} route @param {string} name @param {string} text @param {Element} [force] a checkbox @param {string} [risk] of force
+ */
+export function remove(route, name, text, force = undefined, risk = "") {
   const dialog = new Dialog(`Remove ${name}?`, "Remove", [], { danger: true });
   dialog.result.after(say("", text), force ?? "");
-  const isGone = () => api.get(route, { name }).then(() => false, (error) => error.name === "NoNode");
   return dialog.review(async () => {
     const effects = await review("remove", route, name);
     const held = await heldBy(route === "users" ? [name] : effects.accounts ?? []).catch((error) => ({ error }));
-    dialog.show("Remove", losses({ ...effects, ...held }), held.error && say("warning", `The list lacks locks and ephemeral nodes: ${held.error.message}`));
+    dialog.show("Remove", losses({ ...effects, ...held }), force?.control.checked && say("warning", risk),
+      held.error && say("warning", `The list lacks locks and ephemeral nodes: ${held.error.message}`));
     return effects;
-  }, async ({ guard }) => report(`Removed ${name}.`, await verified(api.remove(route, { name, guard, force: force?.control.checked }), isGone)));
+  }, async ({ guard }) => report(`Removed ${name}.`, await dialog.writer.remove(route, { name, guard, force: force?.control.checked })));
 }

@@ -1,11 +1,12 @@
 // The history of a node and the transactions of a subtree, with differences and the way back.
 
 import * as api from "./api.js";
-import { difference, holds, read, readIfExists, unified } from "./data.js";
+import { difference, read, readIfExists, unified } from "./data.js";
 import { Dialog } from "./dialog.js";
-import { ago, badge, button, bytes, count, element, fill, nodeLink, say, table, userNames } from "./dom.js";
-import { verified } from "./drafts.js";
+import { ago, badge, button, bytes, count, element, fill, nodeLink, say, table, userNames, zxidText } from "./dom.js";
+import { noteOf } from "./message.js";
 import { inform } from "./notice.js";
+import { throttled } from "./poll.js";
 import { revert } from "./subtree.js";
 
 /** Returns the version before another. A version has 32 bits, and is never -1. */
@@ -41,6 +42,7 @@ export async function history(path, present, restore) {
     const before = change.kind === "changed" && versions[versions.indexOf(change) + 1];
     return [
       ago(change.time), change.kind, data ? nameOf(change) : "", userNames(change.who).join(" ") || "–", change.from ?? "–", data ? bytes(change.size) : "",
+      change.zxid > 0 && element("code", {}, zxidText(change.zxid)), noteOf(change),
       element("span", { class: "buttons" },
         before && before.version === previous(change.version) && button("Changes", () => compare(named(before), named(change))),
         past && present !== undefined && button("Compare with now", () => compare(named(change), { version: present, number: versions[0].version === present ? versions[0].number : undefined, name: present })),
@@ -49,7 +51,7 @@ export async function history(path, present, restore) {
   });
   const sides = ["from", "to"].map((name) => element("select", { name, "aria-label": `Compare ${name}` }, versions.map((one) => element("option", {}, nameOf(one)))));
   sides[0].selectedIndex = versions.length - 1;
-  return element("div", {}, table(["when", "what", "version", "who", "from", "size", ""], rows, { class: "history" }),
+  return element("div", {}, table(["when", "what", "version", "who", "from", "size", "transaction", "message", ""], rows, { class: "history" }),
     versions.length > 2 && element("div", { class: "buttons" }, "From version", sides[0], "to", sides[1],
       button("Compare versions", () => compare(...sides.map((side) => named(versions[side.selectedIndex]))))), shown);
 }
@@ -65,35 +67,50 @@ export function restore(path, { version, number, name }) {
     const [now, old] = await Promise.all([readIfExists(path), read("version", { path, version, number })]);
     allowed = undefined;
     dialog.show("Restore", say("", now ? `Its data replaces that of version ${now.stat.version}:` : "The node is created again:"), difference(now?.bytes ?? "", old.bytes));
-    return { mzxid: now?.stat.mzxid ?? 0, data: old.bytes };
-  }, async ({ mzxid, data }) => {
-    const sent = api.post("rollback", { path, to: version, number, mzxid, allow_new_readers: allowed });
-    const { open, note, unprotected = [] } = await verified(sent, () => holds(path, data)).catch((error) => {
+    return { mzxid: now?.stat.mzxid ?? 0 };
+  }, async ({ mzxid }) => {
+    const sent = dialog.writer.post("rollback", { path, to: version, number, mzxid, allow_new_readers: allowed });
+    const { open, note, unprotected = [] } = await sent.catch((error) => {
       if (error.name !== "NewReaders") throw error;
       allowed = true;
       dialog.primary.textContent = "Allow new readers and restore";
       throw new Error(error.message.split(";")[0]);
-    }) ?? {};
+    });
     inform(["Restored.", open && `Every client can change these new nodes: ${open.join(", ")}.`, ...unprotected.map((text) => `Warning: ${text}.`),
       note && `Note: ${note}.`].filter(Boolean).join("\n"));
   });
 }
 
-/** Makes the list of a subtree's transactions, which a button loads. @param {string} path */
+/** Makes the list of a subtree's transactions, which a button loads. refresh() updates a list of the latest transactions. @param {string} path */
 export function transactions(path) {
   const place = element("div", { class: "transactions" }), failed = (error) => say("error", error.message);
-  const entry = ({ zxid, time, who, changes, omitted = 0 }) => {
+  const entry = ({ zxid, time, who, changes, omitted = 0, ...note }) => {
     const shown = element("ul", {}, changes.map((one) => element("li", {}, `${one.kind} `, nodeLink(one.path))), omitted > 0 && element("li", {}, `and ${count(omitted, "more change")}`));
-    const line = (step) => element("li", {}, badge("quiet", step.do), " ", nodeLink(step.path), step.note && `: ${step.note}`, step.diff && unified(step.diff));
+    const line = (step) => element("li", {}, badge("quiet", step.do), " ", nodeLink(step.path), step.note && `: ${step.note}`, step.diff && unified(step.diff, step.indented));
     const show = async () => fill(shown, await api.get("transaction", { path, zxid }).then(({ steps }) => steps.map(line), failed));
-    return element("div", { class: "card" }, element("div", { class: "buttons" }, element("code", {}, `0x${zxid.toString(16)}`), ago(time), element("span", {}, userNames(who).join(" ")),
-      button("Diff", show, { class: "small" }), button("Revert", async () => await revert(path, zxid) && load(), { class: "small" })), shown);
+    return element("div", { class: "card" }, element("div", { class: "buttons" }, element("code", {}, zxidText(zxid)), ago(time), element("span", {}, userNames(who).join(" ")),
+      button("Diff", show, { class: "small" }), button("Revert", async () => await revert(path, zxid) && load(), { class: "small" })), say("", noteOf(note)), shown);
   };
-  const load = async (before) => fill(place, await api.get("transactions", { path, before }).then((page) => [
+  let cards = new Map(), showsLatest = false, loads = 0;
+  const keep = (all) => { // a card stays, with the diff that it shows
+    cards = new Map(all.map((one) => [one.zxid, cards.get(one.zxid) ?? entry(one)]));
+    return [...cards.values()];
+  };
+  const load = async (before) => {
+    const mine = ++loads;
+    showsLatest = before === undefined;
+    const page = await api.get("transactions", { path, before }).catch((error) => error);
+    if (mine === loads) fill(place, page instanceof Error ? [start, failed(page)] : list(page));
+  };
+  const list = (page) => [
     element("div", { class: "buttons" }, button("Latest transactions", () => load()), page.more && button("Earlier transactions", () => load(page.transactions[0].zxid))),
-    page.transactions.length === 0 && say("quiet", "The change log has no transaction of this subtree."), page.transactions.toReversed().map(entry),
+    page.transactions.length === 0 && say("quiet", "The change log has no transaction of this subtree."), keep(page.transactions.toReversed()),
     page.truncated && say("quiet", "The change log has dropped the earlier transactions."), page.hidden && say("warning", "The list lacks changes of nodes that you may not read."),
-  ], (error) => [start, failed(error)]));
+  ];
   const start = element("div", { class: "buttons" }, button("Transactions of the subtree", () => load()));
-  return fill(place, start);
+  const refresh = throttled(async () => {
+    while (place.matches(":active")) await api.sleep(100); // a click needs its button to stay
+    if (showsLatest) await load();
+  }, 1000);
+  return { view: fill(place, start), refresh };
 }

@@ -1,10 +1,8 @@
 // The nodes of those that hold locks. A holder has a node for each library that must see it.
 
 import * as api from "./api.js";
-import { readIfExists } from "./data.js";
 import { Dialog } from "./dialog.js";
 import { count, element, join, parentOf, say, userNames } from "./dom.js";
-import { verified } from "./drafts.js";
 
 const sharedName = /^(.*\/_c_[^/]+?-)(latch-\d+-)?(lock-|latch-|__WRIT__|__READ__|__lock__|__rlock__)-?\d+$/;
 
@@ -36,5 +34,5 @@ export function release(node, who) {
     dialog.show("Release the lock", say("warning", `The next waiter gets the lock, although ${who} may still work. This deletes ${count(paths.length, "node")}:`),
       element("ul", { class: "preview" }, paths.map((path) => element("li", {}, path))));
     return paths;
-  }, (paths) => verified(api.transact(paths.map((path) => ({ op: "delete", path }))), async () => !await readIfExists(node), []));
+  }, (paths) => dialog.writer.transact(paths.map((path) => ({ op: "delete", path }))));
 }

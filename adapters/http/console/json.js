@@ -40,14 +40,12 @@ export function indent(text) {
   return out;
 }
 
-/** Returns a function that puts JSON on one line with the blanks of an example, or null if the example has another layout. */
+/** Returns a function that puts a document on one line with the blanks of an example, or null if the example has another layout. */
 export function oneLineLike(example) {
   if (!isDocument(example)) return null;
   const before = example.slice(0, example.length - example.trimStart().length), after = example.slice(example.trimEnd().length);
   const layouts = [[",", ":"], [", ", ": "], [",", ": "]].map(([comma, colon]) => (text) =>
-    before + (isDocument(text) ? text.match(token).map((part) => (part === "," ? comma : part === ":" ? colon : part))
-      // In a text that is not JSON, only the blanks that indent adds are sure to mean nothing.
-      : text.split("\n").map((line) => line.trim().replace(/^("(?:[^"\\]|\\.)*"): /, `$1${colon}`).replace(/,$/, comma))).join("") + after);
+    before + text.match(token).map((part) => (part === "," ? comma : part === ":" ? colon : part)).join("") + after);
   return layouts.find((layout) => layout(example) === example) ?? null;
 }
 

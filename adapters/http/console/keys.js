@@ -1,10 +1,8 @@
 // The view of the keys of etcd's clients. The server has escaped the bytes that cannot be shown.
 
 import * as api from "./api.js";
-import { holds } from "./data.js";
 import { Dialog } from "./dialog.js";
-import { button, bytes, count, element, field, fill, isWithin, nodeLink, number, say } from "./dom.js";
-import { verified, verifiedChange } from "./drafts.js";
+import { button, bytes, checkbox, count, element, field, fill, isWithin, nodeLink, number, say } from "./dom.js";
 import { forgetList, listTable } from "./table.js";
 
 const previewBytes = 100; // that the server sends of a value
@@ -29,14 +27,14 @@ export async function keysAt(path, onlyName = false) {
 /** Reads one key, or returns undefined. @param {string} name */
 const readKey = async (name) => (await api.get("keys", { prefix: name, limit: 1 })).keys.find((one) => one.key === name);
 
-/** Lets the user create a key. The promise has the path of its node, or "". */
+/** Lets the user create a key. suggested is escaped, like the keys in the list. The promise has the path of the key's node, or "". */
 export async function createKey(suggested = "") {
   let made;
-  await new Dialog("New key", "Create", [field("Key", "key", { required: true, autofocus: true, value: suggested }), field("Value", "value", { rows: 5 })], { wide: true })
+  await new Dialog("New key", "Create", [field("Key", "key", { required: true, autofocus: true, value: suggested }),
+    checkbox("A backslash begins an escape, such as \\xff for a byte", "escapes", suggested.includes("\\")), field("Value", "value", { rows: 5 })], { wide: true })
     .run(async (dialog) => {
-      const key = dialog.field("key").value, data = dialog.field("value").value;
-      const isMade = () => readKey(key).then((found) => Boolean(found) && holds(found.path, data));
-      made = await verifiedChange(() => api.post("keys", { key, data }), isMade) ?? await readKey(key);
+      const typed = dialog.field("key").value, key = dialog.field("escapes").checked ? typed : typed.replaceAll("\\", "\\\\");
+      made = await dialog.writer.post("keys", { key, data: dialog.field("value").value });
     });
   return made?.path ?? "";
 }
@@ -51,7 +49,7 @@ export function deleteKey(name) {
       key.lease && say("warning", "A running client keeps this key with the lease ", leaseOf(key), ".",
         isLock(key) && " It belongs to a lock or an election: another client can then win while the holder still works."));
     return key;
-  }, (key) => verified(api.remove("keys", { key: name, mod_revision: key.mod_revision }), async () => !await readKey(name)));
+  }, (key) => dialog.writer.remove("keys", { key: name, mod_revision: key.mod_revision }));
 }
 
 export class Keys {
@@ -61,7 +59,7 @@ export class Keys {
     this.results = element("div", { class: "keys" });
     this.progress = element("div", { class: "progress buttons", role: "status" });
     this.view = element("div", { class: "list", scroll: () => { this.top = this.view.scrollTop; } }, element("h1", {}, "etcd keys"), this.form,
-      say("quiet", "The keys that you may read. \\xff stands for a byte, and \\\\ for a backslash."), this.results, this.progress);
+      say("quiet", "The keys that you may read. In the list and in the prefix, \\\\ stands for a backslash, \\t for a tab, \\n for a line break, and \\xff for a byte."), this.results, this.progress);
     Object.assign(this, { running: new AbortController(), prefix: "", pages: 1, top: 0 });
   }
 

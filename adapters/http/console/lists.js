@@ -5,6 +5,7 @@ import { ask } from "./dialog.js";
 import { ago, ahead, badge, button, count, element, nodeLink, number, say, userNames } from "./dom.js";
 import { release } from "./holders.js";
 import { Poll } from "./poll.js";
+import { status } from "./status.js";
 import { listTable } from "./table.js";
 
 const sessions = new Poll((signal) => api.getAll("sessions", {}, signal), 5);
@@ -13,7 +14,7 @@ const sessionLocks = new Poll((signal) => api.getAll("locks", { no_leases: true 
 const leases = new Poll((signal) => api.getAll("leases", { limit: 1000 }, signal).then((all) => ({ ...all, time: Date.now() })), 3);
 const watches = new Poll((signal) => api.get("watches", {}, signal), 3);
 
-/** Reports whether a caller may see and end the sessions of others. */
+/** Reports whether a caller may see and end the sessions of others, and revoke their leases. */
 export const isOperator = (caller) => caller.super || caller.account?.rights?.includes("sessions");
 
 /** Says who is behind a session, a lease or a contender. */
@@ -42,13 +43,13 @@ function heldLocks(from = locks) {
 /** Makes a button that asks whether to end a session or a lease, and names its client and its locks. */
 function endButton(one, from = locks) {
   const id = one.lease ?? one.session ?? one.id, of = client(one) && ` of ${client(one)}`;
-  const [label, kind, effect, end] = one.lease ? ["Revoke", "lease", "Its nodes are deleted.", () => api.remove("lease", { lease: id })]
-    : ["End", "session", "Its ephemeral nodes are deleted, and its client needs a new session.", () => api.remove("sessions", { id })];
+  const [label, kind, effect, end] = one.lease ? ["Revoke", "lease", "Its nodes are deleted.", (writer) => writer.remove("lease", { lease: id })]
+    : ["End", "session", "Its ephemeral nodes are deleted, and its client needs a new session.", (writer) => writer.remove("sessions", { id })];
   return button(label, () => {
     const held = heldLocks(from).get(id) ?? [], named = held.slice(0, 20).join(", ") + (held.length > 20 ? ` and ${held.length - 20} more` : "");
     const lost = held.length > 0 ? `It loses ${count(held.length, "lock")}: ${named}.` : "It loses any lock that it holds.";
-    ask(`${label} ${kind} ${id}${of}?`, `${label} the ${kind}`, `${lost} ${effect}`, async () => {
-      await end();
+    ask(`${label} ${kind} ${id}${of}?`, `${label} the ${kind}`, `${lost} ${effect}`, async ({ writer }) => {
+      await end(writer);
       for (const poll of [sessions, leases, locks, sessionLocks]) poll.expire();
     });
   }, { class: "danger small", "data-of": id + of });
@@ -57,17 +58,24 @@ function endButton(one, from = locks) {
 const lockLinks = (paths) => paths && list([...paths.slice(0, 20).map((path) => nodeLink(path)), paths.length > 20 && `${number(paths.length - 20)} more`]);
 const nodeLinks = (paths, total) => total > 0 && list([...paths.map((path) => nodeLink(path)), total > paths.length && `${number(total - paths.length)} not shown`]);
 
+/** A member knows only the watches of its own clients. */
+const watchesOf = (session) => (session.member && session.member === status.value?.node ? number(session.watches) : element("span", { class: "quiet" }, "unknown"));
+
+/** An operator sees the address or the login of every client. So a connected session with neither belongs to a frontend. */
+const labelOf = (session, caller) => client(session) || (isOperator(caller) && session.member ? "a frontend of Grove" : "–");
+
 /** The sessions of the cluster, those with ephemeral nodes first. */
 export const sessionsView = {
   polls: [sessions, sessionLocks],
   draw: (caller, _, held = heldLocks(sessionLocks)) => [element("h1", {}, sessions.value ? count(sessions.value.entries.length, "session") : "Sessions"),
-    say("quiet", "A session is like a lease for a connected client. This console and Grove's own frontends, such as NATS, also have sessions."),
+    say("quiet", "A session is like a lease for a connected client. This console and Grove's own frontends, such as NATS, also have sessions. " +
+      "A member knows only the watches of its own clients."),
     sessions.show(({ entries, more, pages: [{ hidden }] }) => [
       omissions([more && `the sessions after the first ${number(entries.length)}`, hidden > 0 && `${count(hidden, "session")} of other teams`]),
       listTable("sessions", ["session", "client", "connected to", "opened", "timeout", "holds locks", "ephemeral nodes", "watches", ""],
         entries.toSorted((a, b) => b.ephemeral_count - a.ephemeral_count), (one) => [
-          element("code", {}, one.id), client(one) || "–", one.member ?? "–", ago(one.opened || one.connected) || "–", `${one.timeout / 1000} s`,
-          lockLinks(held.get(one.id)), nodeLinks(one.ephemerals, one.ephemeral_count), one.watches ? number(one.watches) : "", isOperator(caller) && endButton(one, sessionLocks)])])],
+          element("code", {}, one.id), labelOf(one, caller), one.member ?? "–", ago(one.opened || one.connected) || "–", `${one.timeout / 1000} s`,
+          lockLinks(held.get(one.id)), nodeLinks(one.ephemerals, one.ephemeral_count), watchesOf(one), isOperator(caller) && endButton(one, sessionLocks)])])],
 };
 
 /** The leases of all frontends that the caller may use. */
@@ -89,9 +97,9 @@ export const locksView = {
   draw(caller) {
     const who = (one) => `${client(one)} ${one.lease ? `lease ${one.lease}` : one.session ? `session ${one.session}` : one.node?.split("/").at(-1) ?? "–"}`.trim();
     const contender = (one) => [one.shared && [badge("quiet", "read"), " "], one.node ? nodeLink(one.node, who(one)) : element("code", {}, who(one)),
-      one.since && element("span", { class: "quiet" }, " queued ", ago(one.since)), " ", one.holds && (one.usable || one.session && isOperator(caller)) && endButton(one),
+      one.since && element("span", { class: "quiet" }, " queued ", ago(one.since)), " ", one.holds && (one.usable || (one.session || one.lease) && isOperator(caller)) && endButton(one),
       " ", one.holds && one.node && button("Release", () => release(one.node, who(one)).then(() => locks.expire()), { class: "danger small", "data-of": one.node }), " ",
-      one.holds && one.lease && !one.usable && element("span", { class: "quiet" }, "Its user or an administrator can revoke the lease.")];
+      one.holds && one.lease && !one.usable && !isOperator(caller) && element("span", { class: "quiet" }, "Its user, or an operator with the permission sessions, can revoke the lease.")];
     const side = (lock, holds, total) => {
       const shown = lock.contenders.filter((one) => one.holds === holds);
       return total > 0 && list([...shown.map(contender), total > shown.length && `${number(total - shown.length)} not shown`]);

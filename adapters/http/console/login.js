@@ -6,6 +6,7 @@ import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { button, count, element, field, fill, isWithin, say } from "./dom.js";
 import { keepToken, keptToken } from "./kept.js";
+import { nameUnavailable } from "./members.js";
 import { fail, inform, warn } from "./notice.js";
 import { Poll } from "./poll.js";
 import { beginLogin, finishLogin, offeredProviders } from "./provider.js";
@@ -25,9 +26,11 @@ function gainOf(caller, user) {
   };
 }
 
-/** A member without a leader confirms a right password, but calls no password wrong. @param {api.Failure} error */
-function explainOutage(error) {
-  if (error.name === "ConnectionLoss") error.message = `The password is wrong, or this member cannot check it now: ${error.message}`;
+/** A member without a leader may lack the newest password, and after a restart it checks none. @param {api.Failure} error */
+async function explainOutage(error) {
+  if (error.name !== "ConnectionLoss") throw error;
+  const dead = await api.get("members").then(({ members }) => nameUnavailable(members), () => "");
+  error.message = `This member cannot confirm your login now: ${dead ? `${dead}, and ` : ""}${error.message.replace("server is not serving: ", "")}.`;
   throw error;
 }
 
@@ -162,7 +165,7 @@ export class Account {
     });
     return dialog.run(async () => {
       const [user, password, token] = ["user", "password", "token"].map((name) => dialog.field(name).value), login = api.basic(user, password);
-      if (token) return this.useToken(token.trim(), false, () => dialog.element.open);
+      if (token) return this.useToken(token.trim(), false, () => dialog.element.open).catch(explainOutage);
       const repeated = tried?.login === login && dialog.result.hasChildNodes();
       if (!repeated) tried = { login, caller: await api.tryLogin(login, this.path()).catch(explainOutage) };
       const { caller } = tried, gain = gainOf(caller, user);
@@ -205,7 +208,7 @@ export class Account {
     api.setLogin(login, () => {});
     try {
       const changed = await change();
-      if (!changed?.passwords.some((one) => one.expires)) this.ownToken = ""; // it has ended
+      if (!changed.passwords?.some((one) => one.expires)) this.ownToken = ""; // it has ended
       await this.usePassword(user, password);
       return changed;
     } finally {

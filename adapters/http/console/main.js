@@ -37,6 +37,7 @@ let browser = new Browser(account), search = new Search(), keys = new Keys(), ca
 
 let user = ""; // to whom these views and the dialogs belong; see Account.userKey
 const drafts = new Map(); // by user: what it had typed when its login ended. It is not in the page
+const lastNodes = new Map(); // by user: the address of the node that it saw when its login ended
 
 let shownHash = null, list = null; // list is the view that is shown, if it is one with polls
 
@@ -119,7 +120,13 @@ function changeUser() {
     for (const poll of [status, counters]) poll.reset();
     forgetLists();
   }
+  if (account.userKey === "" && place().startsWith("/")) { // the path is in the address, the title and the heading
+    lastNodes.set(user, location.hash);
+    history.replaceState(null, "", "#");
+  }
   user = account.userKey;
+  if (lastNodes.has(user) && place() === "") history.replaceState(null, "", lastNodes.get(user));
+  lastNodes.delete(user);
   drafts.delete(user);
   if (back?.browser) history.replaceState(null, "", shownHash = link(browser.node.path));
   for (const one of back?.forms ?? []) {

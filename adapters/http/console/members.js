@@ -12,6 +12,12 @@ export const members = new Poll(async (signal) => (await api.get("members", {}, 
 /** Reports whether a member answers, but is far behind. */
 export const lags = (member) => !member.problem && member.behind > normalLag;
 
+/** Names the members that do not answer, or returns "". */
+export function nameUnavailable(all) {
+  const down = all.filter((member) => member.problem).map((member) => member.id);
+  return down.length > 0 ? `${down.join(", ")} ${down.length === 1 ? "is" : "are"} unavailable` : "";
+}
+
 function state(member) {
   if (member.problem) return [badge("error", "unavailable"), " ", element("span", { class: "error" }, member.problem)];
   if (member.waits) return badge("warning", "not voting yet");
@@ -38,7 +44,7 @@ export function memberTable(all, addresses) {
     table(["member", "role", "state", "lag", "free disk", "version", ...(addresses ? ["client address", "peer address"] : [])],
       all.map((member) => [element("strong", {}, member.id), ...condition(member),
         member.disk_free_bytes === undefined ? "–" : bytes(member.disk_free_bytes), member.version || "–",
-        ...(addresses ? [member.clients ?? "–", member.peer] : [])]), { class: "members" })];
+        ...(addresses ? [member.clients ?? "–", member.peer || "–"] : [])]), { class: "members" })];
 }
 
 export const membersView = {

@@ -3,7 +3,7 @@
 import { createChild, editPermissions } from "./acl.js";
 import * as api from "./api.js";
 import { bytesOf, download, isHuge, readIfExists, show, textOf } from "./data.js";
-import { ago, badge, button, bytes, count, element, fill, isWithin, join, link, nodeLink, parentOf, patch, say, table } from "./dom.js";
+import { ago, badge, button, bytes, count, element, fill, isWithin, join, link, nodeLink, parentOf, patch, say, table, zxidText } from "./dom.js";
 import { mayDrop } from "./drafts.js";
 import { Editor, mixesLineEnds, upload } from "./editor.js";
 import { history, restore, transactions } from "./history.js";
@@ -61,19 +61,21 @@ export class NodeView {
       this.account.learn(path, own);
       this.hosts.open(path, node.stat.numChildren > 0);
       const state = JSON.stringify([node.stat.mzxid, own, above, letters, rules, this.account.caller]);
+      if (state !== this.drawn) this.transactions.refresh();
       if (state !== this.drawn) this.draw(); // otherwise a comparison and the selected text stay
       this.showStat();
       this.drawn = state;
     } catch (error) {
       if (error.name === "NoNode") this.gone(path);
-      const why = await this.missing(error);
+      const past = error.name === "NoNode" && await history(path, undefined, (version) => this.restore(version));
       if (!latest()) return;
       this.drawn = "";
-      fill(this.view, this.heading(), why);
+      fill(this.view, this.heading(), this.missing(error, past));
     }
   }
 
-  async missing(error) {
+  /** Says why the node is not shown. It moves the list of transactions, so call it only for the node that is chosen now. */
+  missing(error, past) {
     if (error.name === "NoAuth" && this.account.caller.account) {
       const below = this.account.granted.filter((one) => one !== this.path && one.startsWith(join(this.path, ""))).slice(0, 50);
       return [say(below.length > 0 ? "quiet" : "error", `You may not read this node. ${error.message}`),
@@ -82,7 +84,7 @@ export class NodeView {
     if (error.name === "NoAuth") return say("error", "You may not read this node. Log in as a user whom its permissions name.");
     if (error.name !== "NoNode") return say("error", error.message);
     return element("div", {}, say("", "There is no such node."), button("Create", () => this.change(() => this.create(this.path))),
-      element("h2", {}, "History"), element("div", { class: "past" }, this.transactions, await history(this.path, undefined, (version) => this.restore(version))));
+      element("h2", {}, "History"), element("div", { class: "past" }, this.transactions.view, past));
   }
 
   /** Lets the user create a missing node, or a child of a node that exists. Among etcd's keys it creates a key. @param {string} path */
@@ -123,7 +125,7 @@ export class NodeView {
       has("d") && copies && action("Move", () => copyTree(path, true).then(goTo)),
       has("d") && path !== "/" && !isRule && action("Delete", () => deleteTree(path), { class: "danger" }));
     fill(this.view, this.heading(), this.summary, this.actions, this.hosts.view, this.content,
-      element("h2", {}, "History"), element("div", { class: "past" }, this.transactions, this.past), element("h2", {}, "Permissions"), this.whoCan.show(path, this.acl, caller),
+      element("h2", {}, "History"), element("div", { class: "past" }, this.transactions.view, this.past), element("h2", {}, "Permissions"), this.whoCan.show(path, this.acl, caller),
       element("h2", {}, "Rules"), this.ruleTable(), element("h2", {}, "Metadata"), this.metadata);
     this.showData(this.form || (text === null ? "hex" : !huge && isDocument(text) ? "json" : "text"));
     this.showHistory(has("w"));
@@ -159,7 +161,7 @@ export class NodeView {
       stat.numChildren > 0 && `, ${count(stat.numChildren, "child node")}`,
       stat.ephemeralOwner !== "0x0" && [", ephemeral of session ", element("a", { href: "#sessions" }, stat.ephemeralOwner)]);
     patch(this.metadata, Object.entries(stat).map(([name, value]) => [
-      element("dt", {}, name), element("dd", {}, times[name] && value ? new Date(value).toISOString() : String(value),
+      element("dt", {}, name), element("dd", {}, times[name] && value ? new Date(value).toISOString() : name.endsWith("zxid") ? zxidText(value) : String(value),
         meanings[name] && element("span", { class: "quiet" }, ` (${meanings[name]})`))]));
   }
 

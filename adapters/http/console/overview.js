@@ -3,7 +3,7 @@
 import * as api from "./api.js";
 import { charts, record } from "./charts.js";
 import { ago, badge, bytes, count, element, number, say, table } from "./dom.js";
-import { lags, members, memberTable } from "./members.js";
+import { lags, members, memberTable, nameUnavailable } from "./members.js";
 import { Poll } from "./poll.js";
 import { status } from "./status.js";
 import { ownSpaces, uses } from "./uses.js";
@@ -22,13 +22,16 @@ const frontends = new Poll(async (signal) => (await api.get("frontends", {}, sig
 const fresh = (poll) => (poll.stale ? undefined : poll.value);
 const isWell = (frontend) => frontend.state === "running" && !frontend.warning && !frontend.crash_loop;
 
+/** A member that has had no leader since its start cannot check a login, and answers only with the state of the members. */
+const isStarting = () => status.error?.name === "ConnectionLoss";
+
 /** Returns the colour, the word and the reason for the state of the whole cluster. It never calls it healthy on stale figures. */
 function verdict() {
   const server = fresh(status), all = fresh(members), findings = fresh(doctor) ?? [];
+  const dead = nameUnavailable(all ?? []), why = isStarting() ? status.error.message : server?.serving === false && server.why;
+  if (why) return ["error", "Not serving", `${dead ? `${dead}, and ` : ""}${why.replace("server is not serving: ", "")}. This is only one member's view: "grove status" asks all members.`];
   if (!server) return ["error", status.error || status.stale ? "Unknown" : "…", status.error?.message ?? ""];
-  const down = (all ?? []).filter((member) => member.problem), problem = findings.find((finding) => finding.state === "problem");
-  const dead = down.length > 0 && `${down.map((member) => member.id).join(", ")} ${down.length === 1 ? "is" : "are"} unavailable`;
-  if (!server.serving) return ["error", "Not serving", `${dead ? `${dead}, and ` : ""}${server.why.replace("server is not serving: ", "")}. This is only one member's view: "grove status" asks all members.`];
+  const problem = findings.find((finding) => finding.state === "problem");
   if (dead) return ["error", "Degraded", dead];
   if (problem) return ["error", "Problem", problem.text];
   const warnings = [...server.warnings, ...(all ?? []).filter(lags).map((member) => `${member.id} is behind`),
@@ -80,14 +83,15 @@ export const overview = {
   draw(_, account) {
     const [kind, word, reason] = verdict();
     const section = (title, content) => element("section", {}, element("h2", {}, title), content);
+    const memberList = section(members.value ? count(members.value.length, "member") : "Members", members.show((all) => memberTable(all, false)));
+    if (isStarting()) return [element("div", { class: `health ${kind}` }, element("h1", {}, word), element("span", {}, reason)), memberList];
     return [
       element("div", { class: `health ${kind}`, "data-stale": status.stale }, element("h1", {}, word), element("span", {}, reason),
         element("small", {}, status.time > 0 && (status.stale ? ["The figures are stale: last updated ", ago(status.time)]
           : `updated ${new Date(status.time).toLocaleTimeString()}`))),
       element("section", {}, ownSpaces(account)), element("section", {}, status.show(tiles)), element("section", {}, counters.show(charts)),
       element("div", { class: "columns" },
-        element("div", {}, section(members.value ? count(members.value.length, "member") : "Members", members.show((all) => memberTable(all, false))),
-          section("Frontends of this member", frontends.show(frontendTable))),
+        element("div", {}, memberList, section("Frontends of this member", frontends.show(frontendTable))),
         section("Health checks", doctor.show(findingList))),
     ];
   },

@@ -4,7 +4,7 @@ import { allowanceHelp, Listing, manages, parseAllowance, report, showAllowance,
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { badge, element, field } from "./dom.js";
-import { add, remove, saveChange } from "./guarded.js";
+import { remove, saveChange } from "./guarded.js";
 
 const roles = new Listing("roles");
 
@@ -15,7 +15,7 @@ function addRole(caller) {
   const name = field("Name; SPACE.NAME for a role of a space", "name", { required: true, autofocus: true, value: caller.super ? "" : `${caller.account.owns[0]}.` });
   return new Dialog("New role", "Add", [name, grantsField(caller, "")]).run(async (dialog) => {
     const role = { name: dialog.field("name").value, ...parseAllowance(dialog.field("grants").value) };
-    report(`Added ${role.name}.`, await add("roles", role));
+    report(`Added ${role.name}.`, await dialog.writer.post("roles", role));
   });
 }
 
@@ -35,7 +35,7 @@ async function editRole(name, caller) {
     const changed = next.grants.filter(({ path }) => lettersAt(next.grants, path) !== lettersAt(grants, path)); // the server joins them
     const removed = grants.filter((old) => !next.grants.some((one) => one.path === old.path)).map(({ path }) => ({ path, perms: "" }));
     const change = { grants: [...changed, ...removed], rights: without(next.rights, rights), remove_rights: without(rights, next.rights) };
-    await saveChange("roles", role, valuesOf, valuesOf(next), change);
+    await saveChange(dialog.writer, "roles", role, valuesOf, valuesOf(next), change);
   });
 }
 

@@ -5,8 +5,7 @@ import * as api from "./api.js";
 import { Code } from "./code.js";
 import { Dialog } from "./dialog.js";
 import { button, checkbox, count, element, field, fill, say, table } from "./dom.js";
-import { verified } from "./drafts.js";
-import { indent, member } from "./json.js";
+import { indent, member, syntaxError } from "./json.js";
 import { inform } from "./notice.js";
 import { formatFields } from "./ruleformat.js";
 import { rulePath } from "./rulepaths.js";
@@ -65,13 +64,11 @@ export function askAboutRule(name, title, action, text, change) {
     const rule = await readRule(name), now = keysOf(rule.data);
     const earlier = { ...keysOf(member(rule.data, "before") || rule.data), ...rule.previous && { module: JSON.stringify(rule.previous) } };
     dialog.show(action, keyTable(now, change?.rollback && earlier), fill(trial));
-    return { mzxid: rule.mzxid, wanted: change?.rollback ? earlier : { ...now, mode: JSON.stringify(change?.mode) } };
-  }, ({ mzxid, wanted }) => verified(
-    change ? api.put("validators", { name, mzxid, ...change }) : api.transact([{ op: "check", path: rulePath(name), mzxid }, { op: "delete", path: rulePath(name) }]),
-    () => readRule(name).then(({ data }) => change && isSame(keysOf(data), wanted), (error) => !change && error.name === "NoNode")));
+    return { mzxid: rule.mzxid };
+  }, ({ mzxid }) => (change ? dialog.writer.put("validators", { name, mzxid, ...change })
+    : dialog.writer.transact([{ op: "check", path: rulePath(name), mzxid }, { op: "delete", path: rulePath(name) }])));
 }
 
-const isSame = (a, b) => Object.keys({ ...a, ...b }).every((key) => a[key] === b[key]);
 const ownKeys = ["paths", "exclude", "schema", "cel", "message", "checks", "params", "format", "descriptors", "message_type", "mode"];
 
 /** Shows the keys of a rule that the dialog has no field for, including those of later releases. */
@@ -80,12 +77,23 @@ function keptKeys(rule) {
   return kept.length > 0 && say("kept", "Saving keeps ", element("code", {}, kept.map(([key, value]) => `${key}: ${value}`).join(", ")), ".");
 }
 
+/** The server stores the expression beside a schema as a list with one check. This returns the rule as its author has typed it. */
+function withPlainExpression(rule) {
+  const { cel, message, ...others } = rule.checks?.[0] ?? {};
+  return rule.schema && rule.checks?.length === 1 && Object.keys(others).length === 0 ? { ...rule, cel, message, checks: [] } : rule;
+}
+
+function parseChecks(text) {
+  if (text.trim() && syntaxError(text)) throw new Error('The expressions must be a list in JSON, such as [{"cel": "new.replicas >= 1", "message": "too few"}].');
+  return JSON.parse(text.trim() || "[]");
+}
+
 /**
  * Opens the dialog for a new rule, or for an installed one from the list. The promise says whether it was saved.
  * With a space, the name of a new rule begins with that of the space.
  */
 export async function editRule({ name = "", outdated, upgradable }, anonymous = false, space = undefined) {
-  const old = name ? await readRule(name) : null, action = old ? `Save in mode ${old.mode}` : "Install in audit mode";
+  const old = name ? withPlainExpression(await readRule(name)) : null, action = old ? `Save in mode ${old.mode}` : "Install in audit mode";
   const code = (label, key, value = "") => {
     const made = Object.assign(new Code(label, key, () => key !== "cel"), { value });
     made.input.placeholder = examples[key] ? `such as ${examples[key]}` : "";
@@ -111,7 +119,7 @@ export async function editRule({ name = "", outdated, upgradable }, anonymous = 
   const read = (key, parse = String) => (dialog.field(key)?.value === first[key] && old?.[key]) || parse(dialog.field(key)?.value ?? ""); // a field can alter a text
   const rule = async () => {
     const [schema, cel, message, params] = ["schema", "cel", "message", "params"].map((key) => read(key, (text) => (text.trim() ? text : "")));
-    const expressions = schema && cel ? { checks: [{ cel, message }] } : { cel, message, checks: read("checks", (text) => JSON.parse(text.trim() || "[]")) };
+    const expressions = schema && cel ? { checks: [{ cel, message }] } : { cel, message, checks: read("checks", parseChecks) };
     return {
       name: dialog.field("name").value, paths: read("paths", lines), exclude: read("exclude", lines), schema, params, ...expressions,
       ...await format.keys(), allow_weak: dialog.field("allow_weak").checked,
@@ -121,14 +129,13 @@ export async function editRule({ name = "", outdated, upgradable }, anonymous = 
     fill(dialog.result);
     const tried = await rule();
     fill(dialog.result, trialResult(await api.post("validators/try", tried), tried));
-    dialog.primary.scrollIntoView();
+    dialog.result.scrollIntoView();
   };
   dialog.primary.before(button("Try on present nodes", () => dialog.attempt(attempt)));
   dialog.form.addEventListener("input", () => fill(dialog.result));
   return dialog.run(async () => {
-    const saved = await rule(), text = (key, value) => JSON.stringify(key === "schema" && value ? JSON.parse(value) : value?.length ? value : "");
-    const isMade = (now) => now.mode === (old?.mode ?? "audit") && Object.keys(saved).every((key) => text(key, now[key]) === text(key, saved[key]));
-    await verified(old ? api.put("validators", { ...saved, mzxid: old.mzxid }) : api.post("validators", saved), () => readRule(saved.name).then(isMade));
+    const saved = await rule();
+    await (old ? dialog.writer.put("validators", { ...saved, mzxid: old.mzxid }) : dialog.writer.post("validators", saved));
     inform(`The rule ${saved.name} is saved in mode ${old?.mode ?? "audit"}.`);
   });
 }

@@ -1,7 +1,7 @@
 // The search for nodes by path and data. The server searches a few thousand nodes for each request.
 
 import * as api from "./api.js";
-import { button, count, element, field, fill, nodeLink, patch, say } from "./dom.js";
+import { button, cleanPath, count, element, field, fill, nodeLink, patch, say } from "./dom.js";
 import { forgetList, listTable } from "./table.js";
 
 // A search pauses after so many nodes or matches.
@@ -37,7 +37,8 @@ export class Search {
   begin() {
     this.reset();
     forgetList("matches");
-    this.search = { query: Object.fromEntries(new FormData(this.form)), after: undefined, visited: 0, hidden: 0, matches: [] };
+    const typed = Object.fromEntries(new FormData(this.form));
+    this.search = { query: { ...typed, path: cleanPath(typed.path) }, after: undefined, visited: 0, hidden: 0, matches: [] };
     this.run(this.search);
   }
 

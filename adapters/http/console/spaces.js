@@ -4,7 +4,7 @@ import { choose, Listing, parseSize, report } from "./access.js";
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { bytes, checkbox, element, field, nodeLink, number, say } from "./dom.js";
-import { add, remove, saveChange } from "./guarded.js";
+import { remove, saveChange } from "./guarded.js";
 import { gauge, useList, uses } from "./uses.js";
 
 const spaces = new Listing("spaces");
@@ -29,9 +29,9 @@ async function addSpace() {
   return new Dialog("New space", "Add", [field("Name", "name", { required: true, autofocus: true }), field("Path", "path", { required: true }), owners.view,
     settingFields({ weight: 1 }), say("quiet", "Clients without a role lose the nodes at this path at once.")]).run(async (dialog) => {
     const name = dialog.field("name").value, role = `${name}.owner`, notes = owners.chosen.size > 0 ? [] : [`Give its owners the role ${role}.`];
-    const added = await add("spaces", { name, path: dialog.field("path").value, ...settingsIn(dialog) });
+    const added = await dialog.writer.post("spaces", { name, path: dialog.field("path").value, ...settingsIn(dialog) });
     for (const owner of owners.chosen) {
-      await api.change("users", { name: owner }, { roles: [role] }).catch((error) => notes.push(`Give ${owner} the role ${role}, which has failed: ${error.message}.`));
+      await dialog.writer.change("users", { name: owner }, { roles: [role] }).catch((error) => notes.push(`Give ${owner} the role ${role}, which ${error.unknown ? "may have" : "has"} failed: ${error.message}.`));
     }
     report([`Added ${name}.`, ...notes].join(" "), added);
   });
@@ -39,10 +39,11 @@ async function addSpace() {
 
 async function editSpace(name) {
   const space = await api.get("spaces", { name }), valuesOf = (one) => ({ max_nodes: 0, max_bytes: 0, ...one });
-  return new Dialog(`Edit ${name}`, "Save", settingFields(space)).run((dialog) => saveChange("spaces", space, valuesOf, settingsIn(dialog)));
+  return new Dialog(`Edit ${name}`, "Save", settingFields(space)).run((dialog) => saveChange(dialog.writer, "spaces", space, valuesOf, settingsIn(dialog)));
 }
 
-const removeSpace = (name) => remove("spaces", name, "Its nodes stay, and only their ACLs protect them.", checkbox("Remove it even if it has nodes or rules", "force"));
+const removeSpace = (name) => remove("spaces", name, "Its nodes stay, and only their ACLs protect them.", checkbox("Remove it even if it has nodes or rules", "force"),
+  "Every user can then read and change its nodes that have the usual, open ACL. Delete the nodes or set their ACLs first.");
 
 /** Shows the uses of a space that have no column. */
 function otherUses({ name }) {

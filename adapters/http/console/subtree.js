@@ -1,10 +1,9 @@
 // The dialogs for a whole subtree: delete, copy, move, revert, export and import. Each shows what it would do before it does it.
 
 import * as api from "./api.js";
-import { base64Of, difference, download, readIfExists } from "./data.js";
+import { base64Of, difference, download } from "./data.js";
 import { Dialog } from "./dialog.js";
-import { badge, button, bytes, checkbox, count, element, field, parentOf, say } from "./dom.js";
-import { verified } from "./drafts.js";
+import { badge, button, bytes, checkbox, cleanPath, count, element, field, parentOf, say, zxidText } from "./dom.js";
 import { holders, isOfContender } from "./holders.js";
 import { lines } from "./json.js";
 import { deleteKey, isLock, keysAt } from "./keys.js";
@@ -71,7 +70,7 @@ export function deleteTree(path) {
     return all;
   }, async ({ stat, zxid, paths }) => {
     const ops = [{ op: "check", path, mzxid: stat.mzxid }, { op: "check", path, unchanged_since: zxid }, { op: "delete_tree", path }];
-    await verified(api.transact(ops), async () => !await readIfExists(path));
+    await dialog.writer.transact(ops);
     inform(`Deleted ${count(paths.length, "node")}.`);
   });
 }
@@ -82,26 +81,38 @@ function stepLine(step) {
     step.before !== undefined && difference(step.before, step.after)];
 }
 
-/** Returns the fields that planAndWrite reads. */
-const writeOptions = (overwrites = true) => [overwrites && checkbox("Overwrite nodes that exist", "overwrite"), checkbox("Allow new readers", "readers")];
+const hiddenBox = (label, name) => Object.assign(checkbox(label, name), { hidden: true });
 
-/**
- * Runs a dialog whose button first previews a plan and then carries out exactly that plan. send(options) returns the plan.
- * A write without an answer is made if isMade says so, or without that function if nothing is left to do.
- */
-function planAndWrite(dialog, verb, send, isMade = undefined) {
+/** Returns the fields that planAndWrite reads. A hidden box appears when a preview needs it. */
+const writeOptions = (overwrites = true) => [overwrites && checkbox("Overwrite nodes that exist", "overwrite"), checkbox("Allow new readers", "readers"),
+  hiddenBox("Allow several transactions", "split"), hiddenBox("Revert only this part", "partial")];
+
+/** Names the checkboxes in a message that names the options of the API. */
+const inLabels = (text) => text.replace("allow_new_readers", "“Allow new readers”").replace("the option split", "the option “Allow several transactions”")
+  .replace("the option partial", "the option “Revert only this part”");
+
+/** Says which changes of a transaction a revert leaves as they are. revertAll(root) reverts the whole transaction instead. */
+function leftOut({ changes, omitted = 0, hidden, root }, revertAll) {
+  return element("div", { class: "left-out" }, say("warning", "The transaction has also changed other nodes. This revert leaves those changes as they are:"),
+    element("ul", {}, (changes ?? []).map(({ kind, path }) => element("li", {}, `${kind} `, element("code", {}, path))),
+      omitted > 0 && element("li", {}, count(omitted, "more change")), hidden && element("li", {}, "changes of nodes that you may not read")),
+    root && button("Revert the whole transaction", () => revertAll(root)));
+}
+
+/** Runs a dialog whose button first previews a plan and then carries out exactly that plan. send(options) returns the plan. */
+function planAndWrite(dialog, verb, send, revertAll = undefined) {
   let shown = null; // the plan in the dialog
   dialog.form.addEventListener("input", () => {
     shown = null;
     dialog.show("Preview");
   });
   return dialog.run(async () => {
-    const reviewed = shown, overwrite = dialog.field("overwrite")?.checked, options = { overwrite, allow_new_readers: dialog.field("readers").checked || undefined };
-    const nothingLeft = () => send({ ...options, overwrite: overwrite === undefined ? undefined : true, dry_run: true }).then((plan) => !plan.problem && plan.steps.length === 0);
+    const reviewed = shown, ticked = (name) => dialog.field(name)?.checked || undefined;
+    const options = { overwrite: ticked("overwrite"), allow_new_readers: ticked("readers"), split: ticked("split"), partial: ticked("partial") };
     let refusal = null;
     shown = null;
     if (reviewed) {
-      refusal = await verified(send({ ...options, fingerprint: reviewed.fingerprint }), isMade ?? nothingLeft).then(() => null, (error) => error);
+      refusal = await send({ ...options, fingerprint: reviewed.fingerprint }).then(() => null, (error) => error);
       if (!refusal) return inform(`${verb}: ${count(reviewed.steps.length, "change")} made.`);
     }
     dialog.show("Preview");
@@ -113,8 +124,11 @@ function planAndWrite(dialog, verb, send, isMade = undefined) {
     const sum = moved > 0 ? `${count(moved, "node")} to create at the new path, and to delete at the old path`
       : [`${count(plan.steps.length, "change")} to make`, grave > 0 && `, ${grave.toLocaleString("en")} of them to nodes that exist`];
     shown = plan.problem || plan.steps.length === 0 ? null : plan;
-    dialog.show(shown ? verb : "Preview", say("", sum),
-      (plan.warnings ?? []).map((warning) => say("warning", warning)), plan.problem && say("error", plan.problem.replace("allow_new_readers", "“Allow new readers”")),
+    if (plan.problem?.includes("the option split")) dialog.field("split").parentElement.hidden = false;
+    if (plan.left_out) dialog.field("partial").parentElement.hidden = false;
+    dialog.show(shown ? verb : "Preview", say("", sum), plan.left_out && leftOut(plan.left_out, revertAll),
+      options.split && say("warning", "A change in several transactions can stop halfway."),
+      (plan.warnings ?? []).map((warning) => say("warning", warning)), plan.problem && say("error", inLabels(plan.problem)),
       plan.steps.length > 0 && preview(plan.steps, isGrave, stepLine, (step) => isGrave(step) && `${step.do} ${step.path}`));
     if (refusal) throw new Error(`${refusal.message}. This is the new preview.`);
     return false;
@@ -126,17 +140,26 @@ export async function copyTree(from, move = false) {
   const verb = move ? "Move" : "Copy", dialog = new Dialog(`${verb} ${from}`, "Preview", [
     field("New path", "to", { required: true, autofocus: true, value: move ? from : `${from}-copy` }), writeOptions(!move),
     say("quiet", move ? "One transaction deletes this node and all below it, and creates them at the new path with their data and permissions."
-      : "New nodes get the data and the permissions of their originals. Nodes that exist get only the data."),
+      : "New nodes get the data and the permissions of their originals. Nodes that exist get only the data. Nodes that only the new path has stay.", " Missing parents are created."),
   ], { wide: true });
-  const to = () => dialog.field("to").value, isMoved = async () => !await readIfExists(from) && Boolean(await readIfExists(to()));
-  const send = (options) => api.post("copy", { from, to: to(), move: move || undefined, ...options });
-  return await planAndWrite(dialog, verb, send, move ? isMoved : undefined) ? to() : "";
+  const to = () => cleanPath(dialog.field("to").value);
+  const send = (options) => dialog.writer.post("copy", { from, to: to(), move: move || undefined, parents: true, ...options });
+  return await planAndWrite(dialog, verb, send) ? to() : "";
 }
 
 /** Undoes what a transaction has done to a subtree. @param {string} path @param {number} zxid */
 export function revert(path, zxid) {
-  const dialog = new Dialog(`Revert 0x${zxid.toString(16)} in ${path}?`, "Preview", writeOptions(false), { wide: true });
-  const done = planAndWrite(dialog, "Revert", (options) => api.post("revert", { path, zxid, ...options }));
+  const dialog = new Dialog(`Revert ${zxidText(zxid)} in ${path}?`, "Preview", writeOptions(false), { wide: true });
+  let root = path;
+  const revertAll = (wider) => {
+    root = wider;
+    dialog.retitle(`Revert ${zxidText(zxid)} in ${root}?`);
+    dialog.field("partial").checked = false;
+    dialog.field("partial").parentElement.hidden = true;
+    dialog.form.dispatchEvent(new Event("input")); // the plan in the dialog is outdated
+    dialog.form.requestSubmit();
+  };
+  const done = planAndWrite(dialog, "Revert", (options) => dialog.writer.post("revert", { path: root, zxid, ...options }), revertAll);
   dialog.form.requestSubmit();
   return done;
 }
@@ -152,13 +175,13 @@ export function importTree() {
   return planAndWrite(dialog, "Import", async (options) => {
     const [file] = dialog.field("file").files;
     if (file.size > mostFile) throw new Error(`The file has more than ${bytes(mostFile)}. Use “grove import”.`);
-    return api.post("import", { data_base64: base64Of(new Uint8Array(await file.arrayBuffer())), ...options }); // the server finds the encoding
+    return dialog.writer.post("import", { data_base64: base64Of(new Uint8Array(await file.arrayBuffer())), ...options }); // the server finds the encoding
   });
 }
 
 /** Shows the beginning of the export of a subtree, and downloads it. */
 export function exportTree(path) {
-  const dialog = new Dialog(`Export ${path}`, "Preview", [checkbox("As JSON instead of YAML", "json"), checkbox("Leave out the permissions", "open")], { wide: true });
+  const dialog = new Dialog(`Export ${path}`, "Preview", [checkbox("As JSON instead of YAML", "json"), checkbox("Leave out the permissions", "open")], { wide: true, writes: false });
   return dialog.review(async () => {
     const format = dialog.field("json").checked ? "json" : "yaml", got = await api.get("export", { path, format, without_acl: dialog.field("open").checked });
     const head = got.file.slice(0, 20_000).trimEnd().split("\n").slice(0, mostListed).join("\n");

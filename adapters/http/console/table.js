@@ -64,6 +64,7 @@ export function listTable(name, heads, items, row) {
       if (i === list.column) head.ariaSort = list.descending ? "descending" : "ascending";
     });
     const filter = element("input", { type: "search", name: "filter", placeholder: "Filter", "aria-label": "Filter", autocomplete: "off",
+      keydown: (event) => event.key === "Enter" && event.preventDefault(), // it would send the form around the list
       input: (event) => change(event, { filter: event.target.value, page: 0 }) });
     filter.value = list.filter;
     const range = last > 0 && `${number(from + 1)}–${number(from + shown.length)} of ${number(found.length)}`;

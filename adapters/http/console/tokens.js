@@ -1,7 +1,6 @@
 // The view of the tokens. The page shows a new one once, and does not keep it.
 
 import { allowanceHelp, Listing, loginAgain, ownsSecrets, parseAllowance, parseDuration, passwordAgain, report, showAllowance } from "./access.js";
-import * as api from "./api.js";
 import { ask, Dialog } from "./dialog.js";
 import { ago, ahead, badge, button, element, field, say } from "./dom.js";
 
@@ -16,7 +15,7 @@ export async function addToken(caller, service) {
     field("Allows only; empty for all that the user may do", "limit", { rows: 3 }), allowanceHelp(true),
     !service && passwordAgain(caller)]).run(async (dialog) => {
     const [user = own, comment, ttl, limit] = ["user", "comment", "ttl", "limit"].map((key) => dialog.field(key)?.value);
-    made = await api.post("tokens", { user, comment, ttl: parseDuration(ttl), limit: limit.trim() ? parseAllowance(limit) : undefined }, loginAgain(dialog, caller));
+    made = await dialog.writer.post("tokens", { user, comment, ttl: parseDuration(ttl), limit: limit.trim() ? parseAllowance(limit) : undefined }, loginAgain(dialog, caller));
   });
   if (made) await showOnce(made);
 }
@@ -27,14 +26,14 @@ function showOnce({ token, account }) {
     dialog.show("Done", say("good", "The token is in the clipboard."));
   });
   const dialog = new Dialog(`The new token of ${account}`, "Done", [say("", "Copy it now. The cluster keeps only its hash, and cannot show it again."),
-    element("pre", { class: "secret" }, token), navigator.clipboard && button("Copy the token", copy)], { wide: true });
+    element("pre", { class: "secret" }, token), navigator.clipboard && button("Copy the token", copy)], { wide: true, writes: false });
   dialog.primary.previousSibling.remove(); // there is nothing to cancel
   return dialog.run();
 }
 
 const revokeToken = ({ id, account, comment }) => ask(`Revoke a token of ${account}?`, "Revoke",
   `The token ${id}${comment ? ` (“${comment}”)` : ""} stops working at once, and its connections close.`,
-  async () => report(`Revoked the token ${id} of ${account}.`, await api.remove("tokens", { id })));
+  async ({ writer }) => report(`Revoked the token ${id} of ${account}.`, await writer.remove("tokens", { id })));
 
 function row(token, caller) {
   const marks = [token.id === caller.account?.token?.id && badge("good", "this page"), token.external && badge("quiet", "SSO")];

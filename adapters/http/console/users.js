@@ -4,8 +4,7 @@ import { choose, lines, Listing, loginAgain, manages, ownsSecrets, parseDuration
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { ago, ahead, badge, checkbox, element, field, say } from "./dom.js";
-import { verifiedChange } from "./drafts.js";
-import { add, remove, review, saveChange } from "./guarded.js";
+import { remove, review, saveChange } from "./guarded.js";
 import { addToken } from "./tokens.js";
 
 const users = new Listing("users");
@@ -28,7 +27,7 @@ async function addUser() {
   return new Dialog("New user", "Add", [field("Name", "name", { required: true, autofocus: true }), newPassword("Password; empty for none"), saslBox(false),
     roles.view, identitiesField("")]).run(async (dialog) => {
     const [name, password, identities] = ["name", "password", "identities"].map((key) => dialog.field(key).value);
-    report(`Added ${name}.`, await add("users",
+    report(`Added ${name}.`, await dialog.writer.post("users",
       { name, password: password || undefined, sasl: dialog.field("sasl").checked, roles: [...roles.chosen], identities: lines(identities).map(parseIdentity) }));
   });
 }
@@ -38,7 +37,7 @@ async function addService(caller) {
   return new Dialog("New service account", "Add", [field("Name", "name", { required: true, autofocus: true, placeholder: "SPACE.NAME" }),
     newPassword("Password; empty for none"), roles.view]).run(async (dialog) => {
     const [name, password] = ["name", "password"].map((key) => dialog.field(key).value);
-    report(`Added ${name}.`, await add("users", { name, service: true, password: password || undefined, roles: [...roles.chosen] }));
+    report(`Added ${name}.`, await dialog.writer.post("users", { name, service: true, password: password || undefined, roles: [...roles.chosen] }));
   });
 }
 
@@ -56,7 +55,7 @@ async function editUser(name, caller) {
       dialog.form.addEventListener("input", () => dialog.show("Save"), { once: true });
       return false;
     }
-    await saveChange("users", user, valuesOf, { roles, identities: links }, {
+    await saveChange(dialog.writer, "users", user, valuesOf, { roles, identities: links }, {
       roles: without(roles, had), remove_roles: without(had, roles),
       identities: without(links, linked).map(parseIdentity), remove_identities: without(linked, links).map(parseIdentity),
     });
@@ -69,15 +68,13 @@ async function giveRoles(caller) {
   return new Dialog("Give roles", "Give", [field("User", "name", { required: true, autofocus: true }), roles.view]).run(async (dialog) => {
     const name = dialog.field("name").value;
     if (roles.chosen.size === 0) throw new Error("choose at least one role.");
-    report(`Changed ${name}.`, await api.change("users", { name }, { roles: [...roles.chosen] }));
+    report(`Changed ${name}.`, await dialog.writer.change("users", { name }, { roles: [...roles.chosen] }));
   });
 }
 
 /** Changes the passwords that a review has shown. A change of the caller's own passwords can end the page's login. */
-function savePasswords({ entry: { name, passwords: shown }, guard }, change, dialog, caller) {
-  const isMade = () => api.get("users", { name }).then((user) => JSON.stringify(user.passwords) !== JSON.stringify(shown),
-    (error) => (error.status === 401 && caller.account?.accounts.includes(name)) || Promise.reject(error));
-  return verifiedChange(() => api.change("users", { name, guard }, change, loginAgain(dialog, caller)), isMade);
+function savePasswords({ entry: { name }, guard }, change, dialog, caller) {
+  return dialog.writer.change("users", { name, guard }, change, loginAgain(dialog, caller));
 }
 
 async function changePassword(name, account) {

@@ -1,7 +1,7 @@
 // The view of the validators: the rules, and the writes that they have refused on all members.
 
 import * as api from "./api.js";
-import { ago, badge, button, element, nodeLink, number, say, userNames } from "./dom.js";
+import { ago, badge, button, element, isWithin, nodeLink, number, say, userNames } from "./dom.js";
 import { fail } from "./notice.js";
 import { Poll } from "./poll.js";
 import { askAboutRule, editRule } from "./ruleform.js";
@@ -81,7 +81,12 @@ function countTable({ counts: all, missing, overflow }) {
       : listTable("audited", ["rule", "who", "writes", "first", "last", "path", "reason"], all, row)];
 }
 
-function denialTable({ denials: all, missing }) {
+/** Reports whether the server itself has refused a rule or a module, so that no rule was broken. */
+const isOfRule = ({ path }) => ["/grove/validators", "/grove/modules"].some((root) => isWithin(path, root));
+
+function denialTable({ denials, missing }) {
+  const all = denials.filter((one) => !isOfRule(one)), ofRules = denials.filter(isOfRule);
+  const ruleRow = (denial) => [ago(denial.time), denial.member ?? "–", element("code", {}, denial.path), denial.reason, userNames(denial.who).join(" ") || "–"];
   const row = (denial) => {
     const [, mark, reason] = /^(?:(audit|warning|allowed|bypassed): ?)?(.*)$/s.exec(denial.reason);
     return [ago(denial.time), denial.member ?? "–", denial.validator, [denial.op, " ", nodeLink(denial.path)],
@@ -89,7 +94,8 @@ function denialTable({ denials: all, missing }) {
   };
   return [missing.length > 0 && say("warning", `The list lacks the denials of ${missing.join(", ")}, which did not answer.`),
     all.length === 0 ? say("quiet", "There are none for nodes that you may read. Each member keeps its last 256 until it restarts.")
-      : listTable("denials", ["when", "member", "rule", "write", "result", "reason", "who"], all, row)];
+      : listTable("denials", ["when", "member", "rule", "write", "result", "reason", "who"], all, row),
+    ofRules.length > 0 && [element("h2", {}, "Refused changes of rules"), listTable("refused-rules", ["when", "member", "node", "reason", "who"], ofRules, ruleRow)]];
 }
 
 /** Opens the dialog for a new rule of an Account. */

@@ -26,6 +26,7 @@ func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, option
 	im := newImport(options.PlanOptions)
 	im.Client = &lister{session: session{caller: c}, limit: 2 * maxNodes} // of the source and the destination
 	im.Copy = &dirimport.Copy{From: from, Recursive: true, Move: options.Move, AllowNewReaders: options.AllowNewReaders}
+	im.Copy.Parents = options.Parents
 	im.Root, im.OnlyNew, im.Delete = to, !options.Overwrite && !options.Move, options.Delete
 	plan, err := im.Run(ctx)
 	return answer(plan, im.DryRun, err)
