@@ -11,8 +11,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// The console gives each write a random ID. If the answer is lost, the console asks for it by that ID. A browser also repeats
-// a request whose connection breaks, and the repeat then gets the answer of the first request.
+// The console gives each write a random ID. If the answer is lost, the console asks for it by that ID. A browser also
+// repeats a request whose connection breaks, and the repeat then gets the answer of the first request.
 const (
 	requestIDHeader = "Grove-Request"
 	receiptHeader   = "Grove-Receipt" // marks an answer from a receipt, unlike an error of the question itself
