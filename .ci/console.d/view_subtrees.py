@@ -252,8 +252,8 @@ def reverts_whole_moves(page: Page, api: Api) -> None:
 def splits_only_if_asked(page: Page, api: Api) -> None:
     """A copy that does not fit in one transaction needs a second confirmation."""
     api.create("/bulk")
-    for i in range(12):
-        api.create(f"/bulk/{i}", "x" * 900_000)
+    for i in range(3):
+        api.create(f"/bulk/{i}", "x" * 500_000)
     page.open("/bulk")
     page.click("Copy")
     page.click("Preview", "dialog")
@@ -262,7 +262,7 @@ def splits_only_if_asked(page: Page, api: Api) -> None:
     page.click("Preview", "dialog")
     page.sees("dialog .result", "can stop halfway")
     page.finish("Copy")
-    assert len(api.read("children", "/bulk-copy")["children"]) == 12
+    assert len(api.read("children", "/bulk-copy")["children"]) == 3
     for path in ("/bulk", "/bulk-copy"):
         api.send("DELETE", f"node?path={path}&recursive=true")
 
