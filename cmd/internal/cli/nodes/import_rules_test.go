@@ -146,10 +146,8 @@ func TestImportOfFileHasTheFlagsOfADirectory(t *testing.T) {
 }
 
 func TestImportOfFileUndoesNoChangeByHandInSilence(t *testing.T) {
-	withCheckout(t, func(c checkout) {
-		c.run("history on /c", 0, succeeds)
+	withImported(t, "", func(c checkout) {
 		c.files("all", `[{path: /c}, {path: /c/a, data: "1"}, {path: /c/b, data: "1"}]`, "b", `[{path: /c/b, data: "1"}]`)
-		c.run("import DIR/all", 0, succeeds)
 		c.run("set /c/a hotfix", 0, succeeds)
 		c.run("delete /c/b", 0, succeeds)
 		for _, flag := range []string{" --dry-run", ""} {

@@ -3,10 +3,8 @@ package dirimport
 import (
 	"context"
 	"math"
-	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/hotfix"
-	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -61,27 +59,13 @@ func (im *Import) keepHotfixes(ctx context.Context, plan *Plan, top *pair, zxid 
 	if err == nil && refuses {
 		return hotfix.ConflictError(plan.Conflicts)
 	}
-	if earlier != nil && !im.DryRun && (err == nil || plan.Applied > 0) {
-		if failed := im.record(ctx, earlier, plan, top, zxid); failed != nil {
+	// An export file says nothing of the nodes that it lacks, and often brings back what its user has deleted.
+	if earlier != nil && im.Restore == nil && !im.DryRun && (err == nil || plan.Applied > 0) {
+		if failed := earlier.Record(ctx, plan.outcome(top, zxid)); failed != nil {
 			plan.Notices = append(plan.Notices, failed.Error())
 		}
 	}
 	return err
-}
-
-// record notes the import in the history. An export file says nothing of the nodes that it lacks, so its import accepts no
-// change by hand. It only begins the protection of a subtree that the file describes.
-func (im *Import) record(ctx context.Context, earlier *hotfix.Imports, plan *Plan, top *pair, zxid int64) error {
-	if im.Restore == nil {
-		return earlier.Record(ctx, plan.outcome(top, zxid))
-	}
-	lists := func(isRoot bool) bool {
-		return slices.ContainsFunc(im.Restore.Nodes, func(n subtree.Node) bool { return !n.Above && (n.Path == im.Root) == isRoot })
-	}
-	if im.Root == "/" || earlier.Protects() || !lists(true) || !lists(false) {
-		return nil
-	}
-	return earlier.Record(ctx, hotfix.Outcome{Zxid: zxid, Changed: math.MaxInt64})
 }
 
 // outcome describes the import after its writes.

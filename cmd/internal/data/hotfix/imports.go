@@ -81,9 +81,6 @@ func (im *Imports) recordsOver(path string) (records []*record) {
 	return records
 }
 
-// Protects reports whether an earlier import has left a record at or above the path.
-func (im *Imports) Protects() bool { return len(im.recordsOver(im.root)) > 0 }
-
 // Outcome describes an import that has ended.
 type Outcome struct {
 	Zxid    int64 // at which it began to read
