@@ -92,7 +92,7 @@ func NoteFrom(ctx context.Context) Note {
 	return Note{}
 }
 
-// WithMessage returns a context that gives a message to each write that a [Caller] or the client of sdk/client sends with it.
+// WithMessage returns a context that gives a message to each write that a [Caller] or sdk/client sends with it.
 func WithMessage(ctx context.Context, message string) context.Context {
 	note := NoteFrom(ctx)
 	note.Message = message

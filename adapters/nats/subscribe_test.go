@@ -343,7 +343,7 @@ func TestSubscriberGetsTheNotesOfTheChangesThatItMayRead(t *testing.T) {
 
 			want := sdk.Note{Message: `<why> "茶"`, Marker: sdk.MarkRevert, Reverts: 1<<60 + 1, BackTo: 7}
 			closed := []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: sdk.SchemeSASL, ID: "nobody"}}}
-			o.super.do(sdk.Op{Kind: sdk.OpCreate, Path: "/open/noted", ACL: sdk.OpenACL(), Note: &want})
+			o.super.do(sdk.Op{Kind: sdk.OpPut, Path: "/open/noted", ACL: sdk.OpenACL(), Note: &want})
 			o.super.do(sdk.Op{Kind: sdk.OpCreate, Path: "/open/noted/closed", ACL: closed, Note: &sdk.Note{Message: "secret"}})
 			o.super.do(sdk.Op{Kind: sdk.OpDelete, Path: "/open/noted/closed", Version: sdk.AnyVersion, Note: &sdk.Note{Message: "secret"}})
 			p.after(5 * time.Second)
