@@ -28,19 +28,20 @@ def cluster(grove: str, folder: pathlib.Path) -> Iterator[list[Api]]:
     """Runs the members."""
     folder.mkdir()
     key, certificate = certify(folder)
-    ports = subprocess.check_output([pathlib.Path(__file__).parent.parent / "ports", "3"], text=True).split()
-    peers = {f"n{i + 1}": f"127.0.0.1:{port}" for i, port in enumerate(ports)}
+    ports = subprocess.check_output([pathlib.Path(__file__).parent.parent / "ports", "6"], text=True).split()
+    peers = {f"n{i + 1}": f"127.0.0.1:{port}" for i, port in enumerate(ports[:3])}
     flags = [
         "--cluster.members=" + ",".join(f"{name}={peer}" for name, peer in peers.items()), "--listen.http=off",
-        "--listen.http_tls=127.0.0.1:0", f"--tls.certificate={certificate}", f"--tls.key={key}",
+        f"--tls.certificate={certificate}", f"--tls.key={key}",
         "--zookeeper.require=digest,sasl", "--sasl.users=bob:right",
     ]  # fmt: skip
     tls = ssl.create_default_context(cafile=certificate)
     with ExitStack() as stack:
         yield [
-            stack.enter_context(server(grove, folder / name, f"--node.id={name}", f"--listen.peer={peer}", *flags, tls=tls))
-            for name, peer in peers.items()
-        ]
+            stack.enter_context(server(grove, folder / name, f"--node.id={name}", f"--listen.peer={peer}",
+                f"--listen.http_tls=127.0.0.1:{port}", *flags, tls=tls))
+            for (name, peer), port in zip(peers.items(), ports[3:], strict=True)
+        ]  # fmt: skip
 
 
 def settle(members: list[Api]) -> None:
@@ -134,7 +135,7 @@ def works_without_quorum(page: Page, members: list[Api]) -> None:
         page.sees("dialog .why", "requires a login")
     assert page.run("return performance.getEntriesByType('navigation')[0].nextHopProtocol") == "h2"
     page.log_in("root", "wrong")
-    page.sees("dialog .error", "cannot confirm your login now: n2, n3 are unavailable")
+    page.sees("dialog .error", "cannot confirm your login now: this member has no leader")
     page.log_in("root", "root's")
     page.sees("#login", "root (administrator)")
     page.sees(".health", "Not serving\nn2, n3 are unavailable")
@@ -157,10 +158,11 @@ def works_without_quorum(page: Page, members: list[Api]) -> None:
 def starts_without_quorum(page: Page, members: list[Api]) -> None:
     """A member that restarts alone checks no login. It still names the dead members, and says once why it does not serve."""
     own, *others = members
+    url = own.url  # a member prints its addresses only when it serves
     for member in members:
         member.process.kill()
     own.restart()
-    page.load(own.url)
+    page.load(url)
     page.sees(".health", "Not serving\nn2, n3 are unavailable")
     wait(lambda: page.count(".members .badge.error") == 2, "the table marks the dead members")
     assert page.text("main").count("server is not serving") == 0, page.text("main")
