@@ -95,7 +95,7 @@ func TestRevertOfAMoveNeedsBothPaths(t *testing.T) {
 		c.as("bob", "create", "/zebra/secret", "gift")
 		c.as("admin", "mv", "/zebra/secret", "/shop/gift", "--allow-new-readers")
 		revert := "rollback /shop/gift --revert " + lastZxid("ann", "/shop")
-		if said := refused(revert+" --json", `"hidden":true`, "nodes that this login may not read"); strings.Contains(said, "zebra") {
+		if said := refused(revert+" --json", `"hidden":true`, "nodes that this login may not read", "at neither path"); strings.Contains(said, "zebra") {
 			t.Errorf("the refusal names a node of another team: %s", said)
 		}
 		c.as("ann", strings.Fields(revert+" --partial")...)

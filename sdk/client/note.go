@@ -34,7 +34,7 @@ func (c *Client) send(ctx context.Context, conn *conn, op *sdk.Op, watch watcher
 		if err := note.Validate(); err != nil {
 			return nil, fmt.Errorf("%w: %w", sdk.CodeBadArguments, err)
 		}
-		known, err := c.notes.known(ctx, conn)
+		known, err := c.notes.known(ctx, conn, note.Message != "")
 		switch {
 		case err != nil:
 			return nil, err
@@ -54,8 +54,9 @@ func (c *Client) send(ctx context.Context, conn *conn, op *sdk.Op, watch watcher
 	return conn.send(ctx, &noted, watch)
 }
 
-// known reports whether the server of a connection knows notes.
-func (s *noteSupport) known(ctx context.Context, conn *conn) (bool, error) {
+// known reports whether the server of a connection knows notes. After a refusal it asks again only for a message, because
+// the question can break the connection under other writes.
+func (s *noteSupport) known(ctx context.Context, conn *conn, forMessage bool) (bool, error) {
 	if conn.knowsNotes.Load() {
 		return true, nil
 	}
@@ -65,7 +66,8 @@ func (s *noteSupport) known(ctx context.Context, conn *conn) (bool, error) {
 	case <-ctx.Done():
 		return false, ctx.Err()
 	}
-	if !conn.knowsNotes.Load() && time.Since(s.refusedAt) >= noteRecheck {
+	isDue := s.refusedAt.IsZero() || forMessage && time.Since(s.refusedAt) >= noteRecheck
+	if !conn.knowsNotes.Load() && isDue {
 		if err := s.ask(ctx, conn); err != nil {
 			return false, err
 		}

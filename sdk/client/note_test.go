@@ -89,6 +89,12 @@ func TestServerWithoutNotesGetsMarkedWritesAndNoMessages(t *testing.T) {
 			}
 
 			time.Sleep(noteRecheck) // the cluster is upgraded meanwhile
+			set = later(func() (sdk.Stat, error) { return c.Set(marked, "/a", nil, sdk.AnyVersion) })
+			xid, _ = p.expectNote(sdk.OpSetData) // a marker alone is not worth another question
+			p.reply(xid, sdk.Message{Kind: sdk.OpSetData})
+			if _, err := set(); err != nil {
+				t.Errorf("a later marked write: %v", err)
+			}
 			set = later(func() (sdk.Stat, error) { return c.Set(explained, "/a", nil, sdk.AnyVersion) })
 			xid, _ = p.expect(sdk.OpWhoAmI)
 			p.reply(xid, sdk.Message{Kind: sdk.OpWhoAmI})

@@ -112,6 +112,17 @@ func TestAHotfixOutlastsTheLimitsOfTheHistory(t *testing.T) {
 	})
 }
 
+func TestAnExcludedHotfixOutlastsTheLimitsOfTheHistory(t *testing.T) {
+	withImported(t, "--age 1h", func(c checkout) {
+		c.run("set /c/a hot", 0, succeeds)
+		time.Sleep(2 * time.Hour)
+		c.files("a", "1", "b", "2", "d/x", "1")
+		c.run("import DIR /c --exclude a", 0, "1 changed")
+		c.run("history /c/a", 1, "keeps no change")
+		c.run("import DIR /c", 1, "conflict: /c/a was changed")
+	})
+}
+
 func TestImportsOfParentsAndChildrenKnowEachOther(t *testing.T) {
 	withImported(t, "", func(c checkout) {
 		c.run("set /c/d/x 2", 0, succeeds)

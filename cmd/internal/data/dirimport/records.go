@@ -114,10 +114,11 @@ func (p *pair) noteNeeds() {
 // isNew reports whether a restore creates the node.
 func (p *pair) isNew() bool { return p.do == create || p.do == replace }
 
-// guardsRecords reports whether a write fails if another client has written its node since the read. A split restore without
-// a review overwrites the node instead, because a busy node would stop each run halfway.
+// guardsRecords reports whether a write fails if another client has written its node since the read. Without a review, a split
+// restore and a file with Overwrite replace the node instead, because a busy node would stop each run.
 func (im *Import) guardsRecords() bool {
-	return !im.Split && !im.SkipRefused || im.DryRun || im.Reviewed != ""
+	overwrites := im.Split || im.SkipRefused || im.Overwrite && !im.Restore.Exact
+	return !overwrites || im.DryRun || im.Reviewed != ""
 }
 
 // planRecord plans the ACL of a node, and appends the writes of its data. It adds a delete to the plan instead.

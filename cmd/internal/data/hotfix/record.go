@@ -40,12 +40,20 @@ func keyOf(path string) string {
 
 // accepts returns the zxid up to which the source has accepted a node, or 0.
 func (r *record) accepts(path string) int64 {
-	for ; path != "" && len(r.Left) > 0; path, _ = sdk.SplitPath(path) {
-		if zxid, ok := r.Left[keyOf(path)]; ok {
-			return zxid
-		}
+	if zxid, isLeft := r.left(path); isLeft {
+		return zxid
 	}
 	return r.Zxid
+}
+
+// left returns the item of Left that covers a node.
+func (r *record) left(path string) (zxid int64, isLeft bool) {
+	for ; path != "" && len(r.Left) > 0; path, _ = sdk.SplitPath(path) {
+		if zxid, isLeft = r.Left[keyOf(path)]; isLeft {
+			break
+		}
+	}
+	return zxid, isLeft
 }
 
 // next returns the record that follows r after an import.
@@ -85,7 +93,7 @@ func (r *record) oldestBelow(path string, next *record) int64 {
 // baseline is what all records at and above a path say about its node.
 type baseline struct {
 	accepted int64 // changes up to this zxid are no conflict; 0 if the node is below no record
-	stored   int64 // of the latest record
+	stored   int64 // of the latest record whose import has not left the node alone
 }
 
 // baselineOf combines records. A node that every import has left alone counts from the first import.
@@ -93,7 +101,9 @@ func baselineOf(path string, records []*record) (b baseline) {
 	first := int64(0)
 	for _, r := range records {
 		b.accepted = max(b.accepted, r.accepts(path))
-		b.stored = max(b.stored, r.stored)
+		if _, isLeft := r.left(path); !isLeft {
+			b.stored = max(b.stored, r.stored)
+		}
 		if first == 0 || r.First < first {
 			first = r.First
 		}

@@ -36,7 +36,7 @@ func instrument(n parse.Node, isTest bool) {
 	case *parse.IfNode:
 		instrumentBranch(&n.BranchNode, true)
 	case *parse.WithNode:
-		isUsed := usesValue(n.List, n.Pipe.Decl, true)
+		isUsed := usesValue(n.List, spellingsOf(n.Pipe), true)
 		instrumentBranch(&n.BranchNode, false)
 		if isUsed {
 			checkSubject(n.Pipe)

@@ -38,6 +38,9 @@ func TestWithDoesNotSkipAValue(t *testing.T) {
 	const cure = `error: to keep it, write: with VALUE | default "" | print`
 	for _, word := range []string{"off", "no", "N", "0", "false"} {
 		wantOutputs(t, "yaml", "{a: "+word+", b: x}", map[string]string{
+			`{{with $c.a}}{{$c.a}}{{end}}`:                                       cure,
+			`{{$v := $c.a}}{{with $v}}{{$v}}{{end}}`:                             cure,
+			`{{with index $c "a"}}{{index $c "a"}}{{end}}`:                       cure,
 			`{{with $c.a}}{{.}}{{end}}`:                                          cure,
 			`{{with index $c "a" | default "on"}}{{printf "%v" .}}{{end}}`:       cure,
 			`{{with $c.a}}{{.}}{{else}}on{{end}}`:                                cure,

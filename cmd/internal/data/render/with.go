@@ -2,6 +2,7 @@ package render
 
 import (
 	"slices"
+	"strings"
 	"text/template/parse"
 )
 
@@ -25,20 +26,35 @@ func checkSubject(pipe *parse.PipeNode) {
 	}
 }
 
+// spellingsOf returns the expressions with which the body of a 'with' can name its value: its variables, and its subject.
+func spellingsOf(pipe *parse.PipeNode) []string {
+	var spellings []string
+	for _, variable := range pipe.Decl {
+		spellings = append(spellings, variable.String())
+	}
+	if subject := pipe.Cmds[0].String(); !strings.HasPrefix(subject, ".") { // the body has another dot
+		spellings = append(spellings, subject)
+	}
+	return spellings
+}
+
 // usesValue reports whether a part of the body of a 'with' uses its value, and not only the fields or items of that value.
-// The value is in the variables, and in the dot if inDot is true.
-func usesValue(n parse.Node, variables []*parse.VariableNode, inDot bool) bool {
-	uses := func(n parse.Node) bool { return usesValue(n, variables, inDot) }
+// The value has the given spellings, and is in the dot if inDot is true.
+func usesValue(n parse.Node, spellings []string, inDot bool) bool {
+	uses := func(n parse.Node) bool { return usesValue(n, spellings, inDot) }
 	switch n := n.(type) {
 	case *parse.DotNode:
 		return inDot
 	case *parse.VariableNode:
-		return slices.ContainsFunc(variables, func(v *parse.VariableNode) bool { return slices.Equal(v.Ident, n.Ident) })
+		return slices.Contains(spellings, n.String())
 	case *parse.ListNode:
 		return n != nil && slices.ContainsFunc(n.Nodes, uses)
 	case *parse.PipeNode:
 		return n != nil && slices.ContainsFunc(n.Cmds, func(cmd *parse.CommandNode) bool { return uses(cmd) })
 	case *parse.CommandNode:
+		if slices.Contains(spellings, n.String()) {
+			return true
+		}
 		if functionOf(n) == "index" && len(n.Args) > 2 {
 			return slices.ContainsFunc(n.Args[2:], uses)
 		}
@@ -50,9 +66,9 @@ func usesValue(n parse.Node, variables []*parse.VariableNode, inDot bool) bool {
 	case *parse.IfNode:
 		return uses(n.Pipe) || uses(n.List) || uses(n.ElseList)
 	case *parse.WithNode:
-		return uses(n.Pipe) || usesValue(n.List, variables, false) || uses(n.ElseList)
+		return uses(n.Pipe) || usesValue(n.List, spellings, false) || uses(n.ElseList)
 	case *parse.RangeNode:
-		return usesValue(n.List, variables, false) || uses(n.ElseList)
+		return usesValue(n.List, spellings, false) || uses(n.ElseList)
 	}
 	return false
 }

@@ -21,10 +21,13 @@ func (partialError) Unwrap() error   { return sdk.CodeBadArguments }
 // noteLeftOut keeps the changes outside the subtree if they matter. A rollback to a point promises nothing about other
 // subtrees, so they matter to it only if it deletes nodes, which may be the only copies after a move.
 func (r *Rollback) noteLeftOut(outside *core.OutsideChanges) {
-	deletes := slices.ContainsFunc(r.Targets, func(t dirimport.Target) bool { return t.Delete })
-	if r.Until != 0 || deletes {
+	if r.Until != 0 || r.deletes() {
 		r.LeftOut = outside
 	}
+}
+
+func (r *Rollback) deletes() bool {
+	return slices.ContainsFunc(r.Targets, func(t dirimport.Target) bool { return t.Delete })
 }
 
 // CheckWhole fails if the rollback undoes only a part of a transaction. If the user has accepted that, it adds a warning.
@@ -43,6 +46,8 @@ func (r *Rollback) CheckWhole(acceptsPart bool) error {
 		return nil
 	case r.LeftOut.Root != "":
 		return partialError(fmt.Sprintf("%s; revert it at %s, or add %s to undo only this part", cause, r.LeftOut.Root, PartialFlag))
+	case r.deletes():
+		return partialError(fmt.Sprintf("%s; undo a move with 'grove mv', because %s would leave its nodes at neither path", cause, PartialFlag))
 	}
 	return partialError(fmt.Sprintf("%s; add %s to undo only this part", cause, PartialFlag))
 }
