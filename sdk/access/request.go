@@ -204,7 +204,8 @@ type Conn interface {
 func Do(ctx context.Context, conn Conn, request Request) (all Reply, err error) {
 	for {
 		text, _, err := conn.Reconfig(ctx, request.Reshape())
-		if errors.Is(err, sdk.CodeBadArguments) || errors.Is(err, sdk.CodeReconfigDisabled) {
+		hasMessage := sdk.NoteFrom(ctx).Message != "" // the refusal of a message names its own cause
+		if errors.Is(err, sdk.CodeBadArguments) && !hasMessage || errors.Is(err, sdk.CodeReconfigDisabled) {
 			return all, fmt.Errorf("the server has no accounts, or the request is too large for it: %w", err)
 		} else if errors.Is(err, outcome.ErrUnknown) { // the client names only the reconfig that carries the request
 			return all, fmt.Errorf("%s: %w", strings.TrimSpace(string(request.Do)+" "+request.Name), err)

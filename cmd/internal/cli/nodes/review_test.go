@@ -27,7 +27,8 @@ func (c checkout) lastTransaction() string {
 
 func TestCommandsWriteTheReviewedPlanOrNothing(t *testing.T) {
 	for name, line := range map[string]string{
-		"directory": "import DIR/new /c --delete", "file": "import DIR/export --overwrite", "copy": "cp -r --delete /new /c", "rollback": "",
+		"directory": "import DIR/new /c --delete --overwrite", "file": "import DIR/export --overwrite",
+		"copy": "cp -r --delete /new /c", "rollback": "",
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCheckout(t, func(c checkout) {
