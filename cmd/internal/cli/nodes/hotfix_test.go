@@ -77,6 +77,21 @@ func TestImportAcceptsWhatIsNoChangeByHand(t *testing.T) {
 	})
 }
 
+func TestAFileWithALineEndAdoptsAHotfix(t *testing.T) {
+	withImported(t, "", func(c checkout) {
+		c.run("set /c/a west", 0, succeeds)
+		c.files("a", "west \n")
+		c.run("import DIR /c", 1, "conflict: /c/a")
+		c.files("a", "west\n")
+		c.run("import DIR /c", 0, "1 changed")
+
+		c.run("set /c/a east", 0, succeeds)
+		c.run("set /c/a west", 0, succeeds)
+		c.files("a", "north\n")
+		c.run("import DIR /c", 0, "1 changed")
+	})
+}
+
 func TestTheFirstImportUnderAHistoryHasNoConflict(t *testing.T) {
 	withCheckout(t, func(c checkout) {
 		c.files("a", "1", "b", "1")

@@ -39,7 +39,7 @@ func (im *Import) keepHotfixes(ctx context.Context, plan *Plan, top *pair, zxid 
 		for _, c := range plan.Changes {
 			fillsNewNode := c.Do == set && c.node.isNew()
 			if c.Do != setACL && c.Do != counter && !fillsNewNode {
-				nodes = append(nodes, hotfix.Node{Path: c.Path, Live: c.node.live})
+				nodes = append(nodes, hotfix.Node{Path: c.Path, Live: c.node.live, Data: c.data})
 			}
 		}
 		if plan.Conflicts, err = earlier.Conflicts(ctx, nodes); err != nil {

@@ -1,6 +1,7 @@
 package hotfix
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -19,6 +20,18 @@ import (
 type Node struct {
 	Path string
 	Live *subtree.Live // nil if the node does not exist
+	Data []byte        // that the import would write; nil for a delete or a directory
+}
+
+// sameText reports whether two values differ at most in a final line end. 'grove set' writes none, and an editor adds it.
+func sameText(a, b []byte) bool {
+	trim := func(data []byte) []byte {
+		if line, found := bytes.CutSuffix(data, []byte("\n")); found {
+			return bytes.TrimSuffix(line, []byte("\r"))
+		}
+		return data
+	}
+	return (a == nil) == (b == nil) && bytes.Equal(trim(a), trim(b))
 }
 
 // Conflict describes a change by hand that an import would undo.
@@ -76,6 +89,9 @@ func (im *Imports) Conflicts(ctx context.Context, nodes []Node) ([]*Conflict, er
 
 // conflictOf returns nil if a node has no conflict.
 func (im *Imports) conflictOf(ctx context.Context, n Node) (*Conflict, error) {
+	if n.Live != nil && n.Data != nil && sameText(n.Data, n.Live.Data) {
+		return nil, nil
+	}
 	records := im.recordsOver(n.Path)
 	if len(records) == 0 || n.Live != nil && n.Live.Stat.Mzxid <= baselineOf(n.Path, records).accepted {
 		return nil, nil

@@ -1,7 +1,6 @@
 package hotfix
 
 import (
-	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/history"
 )
@@ -26,7 +25,7 @@ func (s *search) visit(c history.Change) bool {
 	s.begun = true
 	isPresent := !c.HasData()
 	if s.Live != nil {
-		isPresent = c.HasData() && subtree.SameData(c.Data, s.Live.Data)
+		isPresent = c.HasData() && sameText(c.Data, s.Live.Data)
 	}
 	if s.isAccepted(c) {
 		if isPresent {
