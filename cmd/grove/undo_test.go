@@ -120,6 +120,18 @@ func TestUndoOfAMoveHasTheFlagsThatItNeeds(t *testing.T) {
 	})
 }
 
+func TestAMoveThatClosesNodesPrintsNoUndo(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := startSharedCluster(t)
+		c.as("admin", "create", "/home", "", "--acl", "sasl:ann:cdrwa")
+		c.as("ann", "create", "/shop/service", "data")
+		_, stderr, status := runGrove(t, append(c.login("ann"), "mv", "/shop/service", "/home/service")...)
+		if status != 0 || strings.Contains(stderr, "to undo: ") || !strings.Contains(stderr, "a move back keeps the new ACLs") {
+			t.Errorf("status %d: %s", status, stderr)
+		}
+	})
+}
+
 // The default profile or a variable may name production by the time that the user runs the printed command.
 func TestUndoNamesTheClusterOfTheChange(t *testing.T) {
 	simulate(t, func(t *testing.T) {

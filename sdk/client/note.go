@@ -16,7 +16,8 @@ const (
 	noteQuestions = 3
 )
 
-var errNoMessages = fmt.Errorf("%w: this server cannot store a message, which needs a Grove cluster at feature level 9",
+// ErrNoMessages refuses a write with a message for a server that does not know messages. It wraps [sdk.CodeBadArguments].
+var ErrNoMessages = fmt.Errorf("%w: this server cannot store a message, which needs a Grove cluster at feature level 9",
 	sdk.CodeBadArguments)
 
 // noteSupport finds out whether a server knows notes. Another server closes the connection at a request with a note, so the
@@ -39,7 +40,7 @@ func (c *Client) send(ctx context.Context, conn *conn, op *sdk.Op, watch watcher
 		case err != nil:
 			return nil, err
 		case !known && note.Message != "":
-			return nil, errNoMessages
+			return nil, ErrNoMessages
 		case !known && op.Kind == sdk.OpRecordImport: // that server would close the connection
 			return nil, sdk.CodeUnimplemented
 		case !known:

@@ -84,7 +84,7 @@ func TestServerWithoutNotesGetsMarkedWritesAndNoMessages(t *testing.T) {
 
 			explained := sdk.WithMessage(marked, "why")
 			_, err := c.Set(explained, "/a", nil, sdk.AnyVersion)
-			if !errors.Is(err, errNoMessages) || errors.Is(err, ErrUnknownOutcome) {
+			if !errors.Is(err, ErrNoMessages) || errors.Is(err, ErrUnknownOutcome) {
 				t.Errorf("a write with a message: %v", err)
 			}
 

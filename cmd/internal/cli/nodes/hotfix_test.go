@@ -77,6 +77,18 @@ func TestImportAcceptsWhatIsNoChangeByHand(t *testing.T) {
 	})
 }
 
+func TestTheUndoOfAnOverwriteProtectsTheHotfixAgain(t *testing.T) {
+	withImported(t, "", func(c checkout) {
+		c.run("set /c/a hot", 0, succeeds)
+		c.run("create /c/new hot", 0, succeeds)
+		c.run("delete /c/d/x", 0, succeeds)
+		c.files("a", "1", "b", "2", "d/x", "1")
+		printed := c.run("import DIR /c --delete --overwrite", 0, "1 created, 2 changed, 1 deleted")
+		c.run(regexp.MustCompile(`rollback /c .*`).FindString(printed), 0, "reverted")
+		c.run("import DIR /c --delete", 1, "conflict: /c/a ", "conflict: /c/new ", "conflict: /c/d/x ", "and 2 more")
+	})
+}
+
 func TestAFileWithALineEndAdoptsAHotfix(t *testing.T) {
 	withImported(t, "", func(c checkout) {
 		c.run("set /c/a west", 0, succeeds)

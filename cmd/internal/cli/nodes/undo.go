@@ -60,6 +60,9 @@ func findUndo(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.C
 
 // findMoveBack is findUndo for a move. A dry run of the opposite move shows which flags that move needs.
 func findMoveBack(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.Client, from, to string, plan *dirimport.Plan) string {
+	if plan.ClosesNodes {
+		return noUndo(env, errors.New("a move back keeps the new ACLs, so open the nodes afterwards with 'grove setacl PATH world:anyone:cdrwa'"))
+	}
 	words := []string{"mv", to, from}
 	try := func(allowNewReaders bool) error {
 		back := &dirimport.Import{Client: c, Root: from, DryRun: true, NoDiffs: true}

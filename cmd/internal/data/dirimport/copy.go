@@ -172,6 +172,7 @@ func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid 
 		})
 	}
 	if cp.Move {
+		plan.ClosesNodes = len(heirs) > 0
 		plan.notice("nodes that leave their space, and get the ACL of their new parent in place of the open ACL", heirs)
 	}
 	if plan.readers, err = protection.NewReaders(ctx, cmp.Or(cp.Client, im.Client), im.Client, copies); err != nil {

@@ -79,6 +79,9 @@ func (p *Plan) outcome(top *pair, zxid int64) hotfix.Outcome {
 		applied[c.node] = i < p.Applied
 	}
 	top.addOutcome(&done, applied)
+	for _, c := range p.Conflicts { // the undo of this import must bring back the conflict with the hotfix
+		done.Left = append(done.Left, c.Path)
+	}
 	return done
 }
 

@@ -158,6 +158,8 @@ func (im *Import) request(ctx context.Context, t transaction, trial bool) (*Chan
 	switch {
 	case at == len(owners): // the trial has reached its end
 		return nil, nil
+	case errors.Is(err, client.ErrNoMessages):
+		return nil, err
 	case im.cluster.ExceedsLimit(err), result.Refusal != nil && strings.HasPrefix(result.Refusal.Reason, sdk.ReasonTooLarge):
 		return nil, fmt.Errorf("%w: %w", batching.ErrTooLarge, err)
 	case at < 0 && result.Refusal == nil && errors.Is(err, sdk.CodeBadArguments): // the server has not read the operations

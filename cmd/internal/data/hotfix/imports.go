@@ -86,7 +86,7 @@ type Outcome struct {
 	Zxid    int64 // at which it began to read
 	Changed int64 // the zxid of the last change of the nodes that it has read or written
 
-	Left    []string // the topmost nodes that it has not made equal to its source
+	Left    []string // the topmost nodes that it has not made equal to its source, and those whose hotfix it has undone
 	Skipped []string // the paths of excluded files that have no node
 }
 

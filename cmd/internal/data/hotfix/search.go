@@ -1,6 +1,9 @@
 package hotfix
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/history"
 )
@@ -10,8 +13,9 @@ type search struct {
 	Node
 	baseline
 
-	begun    bool      // the history has the change that gave the node its present state
-	conflict *Conflict // the last change by hand that led to the present state
+	begun    bool       // the history has the change that gave the node its present state
+	conflict *Conflict  // the last change by hand that led to the present state
+	reverts  []sdk.Note // of the later reverts that were not reverted themselves
 }
 
 // visit takes the next older entry, and reports whether the search needs more.
@@ -23,6 +27,12 @@ func (s *search) visit(c history.Change) bool {
 		return false
 	}
 	s.begun = true
+	if s.isReverted(c.Zxid) {
+		return true
+	}
+	if c.Note.Marker == sdk.MarkRevert {
+		s.reverts = append(s.reverts, c.Note)
+	}
 	isPresent := !c.HasData()
 	if s.Live != nil {
 		isPresent = c.HasData() && sameText(c.Data, s.Live.Data)
@@ -40,6 +50,10 @@ func (s *search) visit(c history.Change) bool {
 		s.conflict = nil
 	}
 	return true
+}
+
+func (s *search) isReverted(zxid int64) bool {
+	return slices.ContainsFunc(s.reverts, func(n sdk.Note) bool { return zxid <= n.Reverts && zxid > cmp.Or(n.BackTo, n.Reverts-1) })
 }
 
 // isAccepted reports whether an import may replace the state that a change has left.
