@@ -172,7 +172,7 @@ func overlong(text []byte) (lines []int) {
 var unfinished = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X|HA` + `CK)\b`)
 
 // virtualTime finds the signs of tests on virtual time.
-var virtualTime = regexp.MustCompile(`testing/synctest|simtest\.Run\(|natstest\.(Run|Subtest)\(|simulate\(t,`)
+var virtualTime = regexp.MustCompile(`testing/synctest|simtest\.Run\(|natstest\.(Run|Subtest)\(|simulate\(t,|withCheckout\(t,`)
 
 func TestEveryFile(t *testing.T) {
 	for _, s := range sources(t) {

@@ -10,8 +10,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// planACL adds the changes of a node's ACL, and returns the ACL that the node has during the other changes. That ACL lets the
-// client make them. While the data is replaced, it admits only readers of both the old and the new data.
+// planACL adds the changes of a node's ACL, and returns the ACL that the node has during the other changes. That ACL lets
+// the client make them. While the data is replaced, it admits only readers of both the old and the new data.
 func (im *Import) planACL(plan *Plan, n *pair) []sdk.ACL {
 	final, client := n.finalACL(), plan.access
 	if final == nil {

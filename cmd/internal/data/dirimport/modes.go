@@ -44,7 +44,8 @@ func (s *Source) reachable(dir string) (fs.FileMode, error) {
 	return mask, err
 }
 
-// DeclareModes notes the files that only some users of a host may read, and the links to them. A dry run hides their content.
+// DeclareModes notes the files that only some users of a host may read, and the links to them. A dry run hides
+// their content.
 func (s *Source) DeclareModes(onHosts *filesync.Modes) {
 	isPrivate := func(relative string) bool {
 		mode := onHosts.Of(relative)

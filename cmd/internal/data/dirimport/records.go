@@ -114,8 +114,8 @@ func (p *pair) noteNeeds() {
 // isNew reports whether a restore creates the node.
 func (p *pair) isNew() bool { return p.do == create || p.do == replace }
 
-// guardsRecords reports whether a write fails if another client has written its node since the read. Without a review, a split
-// restore and a file with Overwrite replace the node instead, because a busy node would stop each run.
+// guardsRecords reports whether a write fails if another client has written its node since the read. Without a review,
+// a split restore and a file with Overwrite replace the node instead, because a busy node would stop each run.
 func (im *Import) guardsRecords() bool {
 	overwrites := im.Split || im.SkipRefused || im.Overwrite && !im.Restore.Exact
 	return !overwrites || im.DryRun || im.Reviewed != ""

@@ -15,7 +15,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// The stages of a restore. A server refuses a rule in one transaction with a module, or with the create of the rule's parent.
+// The stages of a restore. A server refuses a rule in one transaction with a module, or with the create of the
+// rule's parent.
 const (
 	nodeStage   = iota
 	ruleStage   // comes late, because the restored nodes may be older than the restored rules

@@ -18,7 +18,8 @@ func PublicPerms(acl []sdk.ACL) (perms sdk.Perm) {
 	return perms
 }
 
-// opensToWriters reports whether every client can change a node that a space has protected, or that moves, and could not before.
+// opensToWriters reports whether every client can change a node that a space has protected, or that moves, and could
+// not before.
 func opensToWriters(c Copied, before, after rights) bool {
 	gained := PublicPerms(c.ToACL) &^ sdk.PermRead
 	if gained == 0 || after.spaceOf(c.To).Name != "" {

@@ -91,7 +91,8 @@ func (c *Cluster) openNodes(ctx context.Context, root string, paths []string, li
 	}
 	return open, timeout.Step(ctx, func(ctx context.Context) error {
 		acl, _, err := c.client.GetACL(ctx, above)
-		if open[above] = IsOpen(acl); errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
+		open[above] = IsOpen(acl)
+		if errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
 			return nil
 		}
 		return err
