@@ -8,7 +8,7 @@ import (
 
 // DataSubjects returns the subjects of the messages that can have data of a node, or the message of its writer.
 func DataSubjects(prefix, path string) (subjects []string) {
-	for _, kind := range []string{sdk.Created.String(), sdk.Changed.String(), sdk.Deleted.String(), sdk.ACLChanged.String(), kindSnapshot} {
+	for _, kind := range []string{sdk.Created.String(), sdk.Changed.String(), sdk.Deleted.String(), kindSnapshot} {
 		subjects = append(subjects, Subject(prefix, kind, path))
 	}
 	return subjects
@@ -19,7 +19,7 @@ func HasData(header nats.Header) bool {
 	switch header.Get(HeaderKind) {
 	case kindGap: // a copy for a consumer's filter
 		return false
-	case sdk.Deleted.String(), sdk.ACLChanged.String():
+	case sdk.Deleted.String():
 		return header.Get(headerPrevious) == stateKnown || header.Get(headerMessage) != ""
 	}
 	return header.Get(headerWithheld) == ""

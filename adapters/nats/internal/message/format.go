@@ -51,7 +51,8 @@ func (f Format) change(txn *sdk.Transaction, index int, d details) *Message {
 	}
 	event.details = d
 	d.setHeaders(msg, f.Body)
-	if txn.Note != nil && f.Visibility.Shows(!c.Private) {
+	// A change of an ACL has no note, so that a closing need not search and erase those messages too.
+	if txn.Note != nil && c.Kind != sdk.ACLChanged && f.Visibility.Shows(!c.Private) {
 		event.note = note(*txn.Note)
 		event.note.setHeaders(msg)
 	}

@@ -34,7 +34,7 @@ func TestNoteInEveryBody(t *testing.T) {
 	}
 }
 
-// A delete and a change of the ACL have no data, so only their note is withheld, and erased when the node becomes private.
+// A delete has no data, so only its note is withheld, and erased when the node becomes private.
 func TestNoteIsAsPrivateAsTheData(t *testing.T) {
 	for _, body := range Bodies {
 		for kind := sdk.Created; kind <= sdk.ACLChanged; kind++ {
@@ -46,7 +46,8 @@ func TestNoteIsAsPrivateAsTheData(t *testing.T) {
 					msg := Format{Prefix: "grove", Body: body, Visibility: visibility, MaxPayload: 1 << 20}.Change(txn, i).NATS()
 					shown := strings.Contains(fmt.Sprint(msg.Header, string(msg.Data)), "secret")
 					erased := HasData(msg.Header) && strings.Contains(fmt.Sprint(DataSubjects("grove", txn.Changes[i].Path)), msg.Subject)
-					if shown != want[i] || erased != want[i] {
+					wanted := want[i] && kind != sdk.ACLChanged
+					if shown != wanted || erased != wanted {
 						t.Errorf("%s, visibility %d: %s has %v %s", body, visibility, msg.Subject, msg.Header, msg.Data)
 					}
 				}
