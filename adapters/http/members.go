@@ -59,6 +59,9 @@ func (h members) getMembers(c *call) (any, error) {
 		if c.unchecked {
 			m.Addr, m.Clients = "", ""
 		}
+		if c.unchecked && m.Problem != "" { // the text can have an address
+			m.Problem = "unavailable"
+		}
 		var v Vitals
 		if m.Problem == "" { // otherwise the vitals are from before the failure
 			v = vitals[m.ID]

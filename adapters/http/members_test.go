@@ -115,11 +115,13 @@ func TestMemberThatChecksNoLoginNamesOnlyTheMembers(t *testing.T) {
 		a := serve(t, host, cfg)
 		for _, caller := range []*api{a, a.as("ann", "secret")} {
 			caller.has("GET", "/v1/members", "", `{"id":"dead","peer":"","observer":false`)
+			caller.has("GET", "/v1/members", "", `"problem":"unavailable"`)
 			for _, address := range []string{"/v1/whoami", "/v1/status", "/v1/doctor", "/v1/node?path=/"} {
 				caller.fails("GET", address, "", 503, "ConnectionLoss")
 			}
 		}
 		serve(t, node, cfg).fails("GET", "/v1/members", "", 401, "AuthRequired")
+		serve(t, startingHost{troubledHost{Node: node}}, cfg).as("ann", "secret").fails("GET", "/v1/members", "", 503, "ConnectionLoss")
 		serve(t, host, http.Config{Require: []string{"x509"}}).fails("GET", "/v1/members", "", 503, "ConnectionLoss")
 	})
 }

@@ -147,7 +147,7 @@ export async function getAll(route, query = {}, signal = undefined) {
 }
 
 export const compute = async (path, body) => (await send("POST", path, {}, { body })).json(); // changes nothing
-export const post = (path, body, login = undefined) => write("POST", path, {}, body, login); // for a login or a trial
+export const post = (path, body, login = undefined) => write("POST", path, {}, body, login); // for a login
 
 /** Sends the writes of a form, each with the message that the user has typed there. */
 export class Writer {

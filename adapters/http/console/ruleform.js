@@ -58,7 +58,7 @@ function keyTable(now, next = undefined) {
  */
 export function askAboutRule(name, title, action, text, change) {
   const trial = element("div"), dialog = new Dialog(title, action, say("", text), { danger: !change || change.mode === "off", wide: true });
-  const attempt = async () => fill(trial, trialResult(await api.post("validators/try", { name, rollback: change.rollback }), await readRule(name)));
+  const attempt = async () => fill(trial, trialResult(await api.compute("validators/try", { name, rollback: change.rollback }), await readRule(name)));
   if (change && change.mode !== "off") dialog.primary.before(button("Try on present nodes", () => dialog.attempt(attempt)));
   return dialog.review(async () => {
     const rule = await readRule(name), now = keysOf(rule.data);
@@ -128,7 +128,7 @@ export async function editRule({ name = "", outdated, upgradable }, anonymous = 
   const attempt = async () => {
     fill(dialog.result);
     const tried = await rule();
-    fill(dialog.result, trialResult(await api.post("validators/try", tried), tried));
+    fill(dialog.result, trialResult(await api.compute("validators/try", tried), tried));
     dialog.result.scrollIntoView();
   };
   dialog.primary.before(button("Try on present nodes", () => dialog.attempt(attempt)));
