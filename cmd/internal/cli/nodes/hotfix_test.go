@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -132,6 +133,7 @@ func TestAHotfixOutlastsTheLimitsOfTheHistory(t *testing.T) {
 		}
 		c.run("import DIR /c", 1, "conflict: /c/a was changed by ")
 		time.Sleep(2 * time.Hour)
+		synctest.Wait()
 		c.run("delete /c/d/x", 0, succeeds)
 		c.run("history /c/a", 1, "keeps no change")
 		c.files("a", "1", "b", "2", "d/x", "1")
@@ -143,6 +145,7 @@ func TestAnExcludedHotfixOutlastsTheLimitsOfTheHistory(t *testing.T) {
 	withImported(t, "--age 1h", func(c checkout) {
 		c.run("set /c/a hot", 0, succeeds)
 		time.Sleep(2 * time.Hour)
+		synctest.Wait()
 		c.files("a", "1", "b", "2", "d/x", "1")
 		c.run("import DIR /c --exclude a", 0, "1 changed")
 		c.run("history /c/a", 1, "keeps no change")
