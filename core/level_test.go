@@ -393,13 +393,18 @@ func TestRestartedMemberServesReadOnlySessionsAlone(t *testing.T) {
 	})
 }
 
-// The gate does not check the level of an operation. An operation above the floor needs that check.
-func TestEveryOperationWorksAtTheFloor(t *testing.T) {
-	for kind := range sdk.OpKind(1 << 16) {
-		if info := kind.Info(); info.Level > feature.Floor {
-			t.Errorf("%s needs level %d", info.Name, info.Level)
+// A member of the last release could not apply these operations, so they must not reach the log.
+func TestOperationsAboveTheFloorWaitForTheUpgrade(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		w.node.store.Update(func(m *fsm.Machine) { m.Level = feature.Floor }) // as after an upgrade
+		ruby := w.as("ruby")
+		for kind := range sdk.OpKind(1 << 16) {
+			if kind.Info().Level > feature.Floor {
+				ruby.gets(sdk.CodeUnimplemented, sdk.Op{Kind: kind, Path: "/apps/red"})
+			}
 		}
-	}
+	})
 }
 
 // The old member starts after the upgraded member. That member then raises nothing and answers nobody, until the old
