@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -88,7 +89,9 @@ func sealFile(t *testing.T, head header, compressed []byte, cipher disk.Cipher) 
 
 // Release 0.4.0 has written the files in testdata. Encryption differs each time, so only clear text must have equal bytes.
 func TestFormatIsThatOfTheRelease(t *testing.T) {
-	wantHead, wantContent := encodeVaried()
+	stored := slices.Clone(varied)
+	stored[len(stored)-1].Note = nil // that release had no notes
+	wantHead, wantContent := encodeLikeVaried(stored)
 	read := func(path string, keys ciphertest.Keys) (compressed []byte) {
 		blocks, err := scanFile(path)
 		if err != nil || len(blocks) != 1 || blocks[0].file.key != keys[0] {

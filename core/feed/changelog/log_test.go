@@ -331,10 +331,12 @@ var varied = []sdk.Transaction{
 	}, Note: &sdk.Note{Message: "too slow", Marker: sdk.MarkRevert, Reverts: 9, BackTo: 7}},
 }
 
-func encodeVaried() (header, []byte) {
+func encodeVaried() (header, []byte) { return encodeLikeVaried(varied) }
+
+func encodeLikeVaried(transactions []sdk.Transaction) (header, []byte) {
 	var e encoder
-	for i, acls := 0, [][]sdk.ACL{sdk.OpenACL(), nil, sdk.OpenACL()}; i < len(varied); i++ {
-		acls = e.add(&varied[i], acls)
+	for i, acls := 0, [][]sdk.ACL{sdk.OpenACL(), nil, sdk.OpenACL()}; i < len(transactions); i++ {
+		acls = e.add(&transactions[i], acls)
 	}
 	return e.finish(), e.content
 }
