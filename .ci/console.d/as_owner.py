@@ -93,7 +93,7 @@ def finds_own_keys(page: Page, _: Api) -> None:
     page.press("#notice button")
 
 
-def shows_every_view(page: Page, _: Api) -> None:
+def shows_every_view(page: Page, api: Api) -> None:
     """Each view has the owner's things, no error, nothing of the other team, and whole words in its headings."""
     for place, text in {
         "overview": "of 1.0 MiB", "/etcd": "/etcd/shop", "/etcd/shop/color": "shop.web", "search": "/etcd/shop/color",
@@ -101,6 +101,8 @@ def shows_every_view(page: Page, _: Api) -> None:
         "members": "leader", "users": "bob", "roles": "shop.web", "tokens": "this page", "spaces": "refusals", "can": "Ask",
         "keys": "/shop/color\tturquoise", "leases": "/etcd/shop/checkout", "consumers": "onsumers",
     }.items():  # fmt: skip
+        if place == "spaces":  # it counts only the refusals of the last minute
+            assert api.status("PUT", "node", {"path": "/etcd/shop/color", "data": "1"}, "bob:bob's") == 400
         page.open(place)
         page.sees("main", text)
         wait(lambda: "Loading …" not in page.text("main"), f"{place} has loaded")
