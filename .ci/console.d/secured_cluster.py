@@ -180,7 +180,8 @@ def starts_without_quorum(page: Page, members: list[Api]) -> None:
 
 def tells_unknown_watches(page: Page, members: list[Api]) -> None:
     """A member does not know the watches of another member's client, and does not show them as none."""
-    with running(members[1].command("--auth", "walt:secret", "watch", "/outage")):
+    members[1].create("/watched", "", acl=acl("r world:anyone"))
+    with running(members[1].command("--auth", "walt:secret", "watch", "/watched")):
         wait(lambda: members[1].send("GET", "watches")["total"], "the client watches")
         page.open("sessions")
         page.type("main [name=filter]", "walt")
