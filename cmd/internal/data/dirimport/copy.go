@@ -108,7 +108,7 @@ func (im *Import) readOriginals(ctx context.Context) (err error) {
 		if parent != nil {
 			parent.children[name], e.ownACL = e, !slices.Equal(n.ACL, parent.original.ACL)
 		} else {
-			shared := cp.AllowNewReaders && slices.Equal(n.ACL, []sdk.ACL{{Identity: sdk.Anyone}}) // inherited from a closed root
+			shared := cp.AllowNewReaders && isOfClosedRoot(n.ACL)
 			e.ownACL = !shared && (cp.Move || !slices.Equal(n.ACL, sdk.OpenACL()))
 		}
 	}
@@ -172,7 +172,9 @@ func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid 
 		})
 	}
 	if cp.Move {
-		plan.ClosesNodes = len(heirs) > 0
+		plan.ClosesNodes = slices.ContainsFunc(heirs, func(path string) bool {
+			return !subtree.IsOpen(plan.acls[path]) && !isOfClosedRoot(plan.acls[path])
+		})
 		plan.notice("nodes that leave their space, and get the ACL of their new parent in place of the open ACL", heirs)
 	}
 	if plan.readers, err = protection.NewReaders(ctx, cmp.Or(cp.Client, im.Client), im.Client, copies); err != nil {
@@ -186,6 +188,9 @@ func (im *Import) completeCopy(ctx context.Context, plan *Plan, top *pair, zxid 
 	}
 	return nil
 }
+
+// isOfClosedRoot reports whether an ACL is inherited from a closed root. With AllowNewReaders, a copy replaces that ACL.
+func isOfClosedRoot(acl []sdk.ACL) bool { return slices.Equal(acl, []sdk.ACL{{Identity: sdk.Anyone}}) }
 
 func isIn(path string, roots []string) bool {
 	return slices.ContainsFunc(roots, func(root string) bool { return sdk.Below(path, root) })

@@ -34,7 +34,7 @@ type Plan struct {
 	Zxid int64  `json:"-"`              // at which the nodes were as the plan has found them, or as it has left them
 	Undo string `json:"undo,omitempty"` // the command that reverts the changes, if there is one
 
-	ClosesNodes bool `json:"-"` // a move replaces the open ACL of some nodes
+	ClosesNodes bool `json:"-"` // a move gives some nodes an ACL that a move back would keep
 
 	Notices []string `json:"warnings,omitempty"` // about the nodes of a copy or a restore, and the record of an import
 
