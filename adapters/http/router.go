@@ -196,7 +196,7 @@ func (h *router) accept(c *call, route route) error {
 		c.login.user = access.FindUser(c.ctx, h.logins.host, c.proof.who)
 		budget.SetUser(c.account.client, c.login.user)
 	case route.address == "GET /v1/members" && errors.Is(err, sdk.ErrNotServing) && !serving(c) && h.logins.passesTLS(c):
-		c.unchecked = true // an operator must find the dead members when nobody can log in
+		c.unchecked = true // an operator must find the dead members when logins fail
 	default:
 		return err
 	}

@@ -28,7 +28,7 @@ type noteSupport struct {
 	broken    int           // the connections in a row that broke at the question
 }
 
-// send is conn.send for an operation that may have a note, of its own or from ctx.
+// send is conn.send for an operation that may have a note, in op.Note or in ctx.
 func (c *Client) send(ctx context.Context, conn *conn, op *sdk.Op, watch watcher) (*call, error) {
 	note := sdk.NoteFor(ctx, op)
 	if note != nil {

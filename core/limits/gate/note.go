@@ -7,7 +7,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// AdmitNote returns an operation that has a note as the log may have it, or else the refusal. Below feature level 9 it
+// AdmitNote returns the form of a noted operation that the log accepts, or else the refusal. Below feature level 9 it
 // refuses a message, and removes a note without a message.
 func (s *Session) AdmitNote(op *sdk.Op) (*sdk.Op, *sdk.Rejection) {
 	bare := *op

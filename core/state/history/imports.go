@@ -70,7 +70,7 @@ func (k *Keeper) keepsBelow(path string) bool {
 	return false
 }
 
-// RecordImport stores the record of an import to an existing node as a transaction of its own, and returns the effects. It
+// RecordImport stores the record of an import to an existing node in a separate transaction, and returns the effects. It
 // stores nothing where no policy keeps changes.
 func RecordImport(k *Keeper, t Tree, at tree.Stamp, path string, record []byte) []tree.Effect {
 	_, acl, _, exists := t.Get(path)

@@ -23,7 +23,7 @@ func appendNumber(dst []byte, before string, n int64) []byte {
 // JavaScript is escaped as well.
 func appendText(dst []byte, text string) []byte { return appendEscaped(dst, text, "<>&\u2028\u2029") }
 
-// appendEscaped appends a text as JSON has it, and also escapes the characters in more.
+// appendEscaped appends a text with JSON's escapes, and also escapes the characters in more.
 func appendEscaped(dst []byte, text, more string) []byte {
 	const short, letters, digits = "\"\\\b\f\n\r\t", `"\bfnrt`, "0123456789abcdef"
 	dst = append(dst, '"')

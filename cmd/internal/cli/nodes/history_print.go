@@ -48,7 +48,7 @@ func describeNote(note sdk.Note) string {
 	return text
 }
 
-// messageColumn is the last column of a table. A table has it only if a row has a message.
+// messageColumn is the last column of a table. A table without messages omits the column.
 type messageColumn struct {
 	out   io.Writer
 	shown bool

@@ -253,7 +253,7 @@ func TestAnImportReadsOnlyTheHistoryOfItsChanges(t *testing.T) {
 	})
 }
 
-// modelNode is what a person expects of a node. "" stands for a node that does not exist.
+// modelNode is what a person expects of a node. "" means that the node does not exist.
 type modelNode struct {
 	name           string
 	live, accepted string

@@ -25,7 +25,7 @@ written. --dry-run prints a diff, and exits with status 1 if a rule would refuse
 nodes, and files that are not world-readable here or by --host-mode. A dry run also prints the ID of its plan. With
 --plan ID, the command writes exactly that plan, or nothing.
 
-Under a history, the command writes nothing if it would undo a change that somebody has made by hand since an earlier
+Under a history, the command writes nothing if it would undo a change that a user has made by hand since an earlier
 import. It names the change, and so does a dry run. Make that change in the files too, or undo it with --overwrite.
 
 Nodes have no mode, and 'grove watch' writes files that every user may read unless it has --mode. So the command refuses

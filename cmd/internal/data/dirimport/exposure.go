@@ -37,7 +37,7 @@ func (im *Import) restoredCopies(pairs []*pair) (copies []protection.Copied) {
 }
 
 // withoutRevokedReaders returns the ACL of a missing node's record, without the readers that the nearest existing node above
-// it has lost since the record was made. Whoever has closed that node would have closed the missing node too.
+// it has lost since the record was made. The user who closed that node would have closed the missing node too.
 func (p *pair) withoutRevokedReaders() []sdk.ACL {
 	above := p.parent
 	for above != nil && (above.do == create || above.record.Provisional) {

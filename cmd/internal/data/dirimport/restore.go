@@ -164,7 +164,7 @@ func (im *Import) planRestore(ctx context.Context, top *pair) (plan *Plan, err e
 		c.parent = c.node.creation
 	}
 	slices.Reverse(plan.deletes)
-	writes = slices.Concat(plan.deletes, writes, counters) // deletes make room within a quota
+	writes = slices.Concat(plan.deletes, writes, counters) // deletes free a part of the quota
 	slices.SortStableFunc(writes, func(a, b *Change) int { return a.stage() - b.stage() })
 	plan.Changes = slices.Concat(plan.opening, writes, plan.cycles, plan.closing)
 	plan.readers, err = protection.Lost(ctx, im.Client, r.Guards, im.restoredCopies(recorded), r.AddedSpaces...)

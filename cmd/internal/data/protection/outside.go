@@ -58,7 +58,7 @@ func (k *knownReaders) reads(ctx context.Context, id sdk.Identity, path string) 
 	case !caller.Admin && !slices.Contains(caller.Owns, k.before.spaceOf(path).Name): // the server would refuse the question
 		return false
 	}
-	// The root of the space stands for all its nodes, so that a large copy needs only one request for most readers.
+	// The root of the space represents all its nodes, so that a large copy needs only one request for most readers.
 	for _, subject := range []string{k.before.spaceOf(path).Path, path} {
 		var reply access.Reply
 		k.err = ask(ctx, func(ctx context.Context) (err error) {
