@@ -1,0 +1,2 @@
+/** Classes that are public only because jnats loads them by name. */
+package io.github.grovecoordination.nats.internal;
