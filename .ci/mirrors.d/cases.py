@@ -1,7 +1,7 @@
 """Runs one table of cases on the mirror libraries: cases.py URL COMMAND...
 
 URL is a NATS server. This program plays Grove's part there, so that it can send each kind of message and
-error. A COMMAND starts events.py or events.mjs. nats.d/copies.py tests the same libraries with real clusters.
+error. A COMMAND starts events.py, events.mjs or Events.java. nats.d/copies.py tests mirrors with real clusters.
 """
 
 import asyncio

@@ -1,6 +1,6 @@
-"""Runs the subscriptions of the three libraries through crashes, a stall, gaps, a deploy, failed members and a restore.
+"""Runs the subscriptions of the libraries through crashes, a stall, gaps, a deploy, failed members and a restore.
 
-subscriptions.py GROVE FOLDER PORTS LOGIN GO PYTHON JS: the arguments of teams.py, and "account" or "plain"
+subscriptions.py GROVE FOLDER PORTS LOGIN LIBRARY=COMMAND...: as for teams.py, and LOGIN is "account" or "plain"
 
 A program gets LOGIN URLS NAME MODE FAULT PATH... Its connection has the default timeouts and pings. MODE is single, batch
 or pool. It exits inside its gap handler if FAULT is "gap", and its handler fails at a change whose data is FAULT. The data
@@ -79,7 +79,7 @@ class Story:
         self.programs: list[Program] = []
         self.pool: list[Program] = []
         self.others: list[Program] = []  # of the stall and the deploy
-        for library, command in zip(("go", "python", "js"), commands, strict=True):
+        for library, command in (command.split("=", 1) for command in commands):
             words = [*shlex.split(command), secret, urls]
             self.programs += [Program(words, f"{library}-{m}", m, folder / f"{library}-{m}") for m in ("single", "batch")]
             self.pool.append(Program(words, "pool", "pool", folder / f"{library}-pool"))
@@ -219,7 +219,7 @@ class Story:
             program.start(paths=["/shop/jobs"])
         first = await self.create("/shop/jobs", "")
         await self.expect("a pool starts", lambda _: any(first in p.changes() for p in self.pool), self.pool)
-        jobs = [await self.create(f"/shop/jobs/{i}", "slow") for i in range(3)]
+        jobs = [await self.create(f"/shop/jobs/{i}", "slow") for i in range(len(self.pool))]
         await self.expect("each worker takes a job", lambda p: set(p.changes()) & set(jobs), self.pool)
         await self.expect("each worker finishes", lambda p: p.events("finished"), self.pool)
         last = await self.create("/shop/jobs/last", "")

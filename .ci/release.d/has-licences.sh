@@ -45,6 +45,8 @@ for kind in deb rpm image; do
   check "$kind" "$work/$kind/usr/bin/grove" "$work/$kind/usr/share/licenses/grove"
 done
 
+for jar in "$release"/*[0-9].jar; do cmp LICENSE <(bsdtar -xOf "$jar" META-INF/LICENSE); done
+
 for pair in javascript:Bellard javascript:wasi-libc rego:regorus rego:Microsoft "rego:Rust's library"; do
   grep -qF "${pair#*:}" "$work/archive/validators/THIRD-PARTY-${pair%:*}.txt" ||
     { echo "FAILED: the licences of ${pair%:*}.wasm do not name ${pair#*:}"; exit 1; }

@@ -3,7 +3,7 @@
 
 short_tier=(tests lint simulation last-release race whole-soak memory)
 # Two of these run at a time. The longest come first, so that no row has to wait long for the other.
-mostly_waiting=(etcd kubernetes suites install oracle migration console nats-stories subscribers clients keeper nats mirrors frontends powercut registry)
+mostly_waiting=(etcd kubernetes suites install oracle migration console nats-stories subscribers clients keeper nats java mirrors frontends powercut registry)
 long_tier=(tests long-lint builds scripts slow long-simulation planted long-race-{adapters,cmd,core,sdk} long-tests whole-soak-long crowd-soak
   long-memory soak upgrade manual released-manual etcd-suite etcd-robust applications fuzz measurements guests buckets production arm64 model "${mostly_waiting[@]}")
 export short_tier long_tier mostly_waiting
@@ -156,6 +156,7 @@ part_frontends() { repeatable .ci/frontends; }
 part_fuzz() { once .ci/fuzz; }
 part_guests() { once .ci/guests; }
 part_install() { repeatable .ci/install; }
+part_java() { once .ci/java; }
 part_keeper() { once .ci/keeper; }
 part_kubernetes() { .ci/step 7200 .ci/kubernetes; } # as long as its node lives
 part_last-release() { once .ci/upgrade quick; }

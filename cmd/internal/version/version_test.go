@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"runtime/debug"
@@ -42,18 +43,27 @@ func TestNumberIsAboveTheLastRelease(t *testing.T) {
 	}
 }
 
-// Helm, pip and npm install from one directory of a clone, so each manifest needs a copy of the number.
+// Helm, pip, npm and Maven install from one directory of a clone, so each manifest needs a copy of the number.
 func TestManifestsHaveTheNumber(t *testing.T) {
 	// The Python packages were released as 1.0 and 1.1. With the epoch 1, pip sorts this version above those versions.
 	const python = `"1!` + Number + `"`
-	for _, m := range []struct{ file, key, value string }{
+	const maven = Number + "</version>"
+	type manifest struct{ file, key, value string }
+	manifests := []manifest{
 		{"examples/kubernetes/Chart.yaml", "version: ", Number},
 		{"examples/kubernetes/Chart.yaml", "appVersion: ", `"` + Number + `"`},
 		{"examples/python/pyzookeeper/pyproject.toml", "version = ", python},
 		{"sdk/mirror/python/pyproject.toml", "version = ", python},
 		{"sdk/plugin/python/pyproject.toml", "version = ", python},
 		{"sdk/mirror/javascript/package.json", `  "version": `, `"` + Number + `",`},
-	} {
+		{"sdk/java/pom.xml", "  <version>", maven},
+		{"cmd/grove/manual/mirror.md", "  <version>", maven},
+	}
+	modules, _ := filepath.Glob(root + "sdk/java/*/pom.xml") // the pattern is valid
+	for _, module := range modules {
+		manifests = append(manifests, manifest{strings.TrimPrefix(filepath.ToSlash(module), root), "    <version>", maven})
+	}
+	for _, m := range manifests {
 		line, text, want := regexp.MustCompile(`(?m)^`+m.key+`\S+`), read(t, m.file), m.key+m.value
 		if *rewrite {
 			text = line.ReplaceAllLiteralString(text, want)

@@ -77,12 +77,18 @@ func (a *audience) start() {
 	t.Cleanup(a.stop)
 	for library, words := range programs {
 		names, servers := []string{"plain", "ordered"}, "nats-server"
+		if library == "java" {
+			names = nil
+		}
 		if a.cluster.grove != "" {
 			names = append(names, "durable-library")
 			servers = "grove"
 		}
 		if library == "go" {
 			names = slices.AppendSeq(names, maps.Keys(durables))
+		}
+		if len(names) == 0 {
+			continue
 		}
 		a.expect(library, names)
 		command := exec.Command(words[0], words[1:]...)

@@ -7,6 +7,8 @@
 // It prints a line "NAME ready" when a subscriber has begun, "NAME 7" when it has got the creation of /events/7, "NAME gap"
 // at a gap, and "NAME lost" when it has lost its connection.
 //
-// The program for nats.go is the test itself. The script .ci/subscribers adds those for nats.js and nats-py, and has the
-// long stories. With -rounds, the same programs also run against three nats-servers, and the test prints the pauses of both.
+// The program for nats.go is the test itself. The script .ci/subscribers adds those for nats.js and nats-py, a program for
+// Java that has only the subscription, and the long stories.
+//
+// With -rounds, the same programs also run against three nats-servers, and the test prints the pauses of both.
 package subscribers
