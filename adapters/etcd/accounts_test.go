@@ -230,7 +230,7 @@ func TestLoginsShareATokenThatEndsWithThePassword(t *testing.T) {
 }
 
 func TestLimitOfATokenHoldsWithoutASpace(t *testing.T) {
-	withShared(t, func(t *testing.T, s shared) {
+	withOpenRoot(t, func(t *testing.T, s shared) {
 		s.manage(access.Request{Do: access.AddAccount, Name: "ann", Password: secret})
 		token, hash := access.NewToken()
 		s.manage(access.Request{Do: access.AddToken, Name: "ann", TokenHash: hash, Limit: &access.Limit{Grants: grantsOn("/etcd/a", sdk.PermAll)}})

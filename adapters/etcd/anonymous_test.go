@@ -134,12 +134,20 @@ func (s shared) setACL(path string, acl []sdk.ACL) {
 	must(openSession(s.t, s.node, sdk.Super).Do(s.t.Context(), sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: acl, Version: sdk.AnyVersion}))
 }
 
-// expectShutOut checks that a client without a login can neither read nor change the key /team/k, which has a lease.
+// expectShutOut checks that neither a client without a login nor an account without roles can read or change the key /team/k,
+// which has a lease.
 func (s shared) expectShutOut(lease int64) {
 	s.t.Helper()
-	ctx, denied, key := s.t.Context(), rpctypes.ErrGRPCPermissionDenied, []byte("/team/k")
-	s.expectOfEveryRead("without a login", ctx, 0, denied)
-	expect(s.t, "a watcher", s.watchFrom(ctx, "/team/k", "", 1).CancelReason, denied.Error())
+	s.manage(access.Request{Do: access.AddAccount, Name: "bob", Password: secret})
+	s.expectRefused("without a login", s.t.Context(), lease)
+	s.expectRefused("bob", s.with(must(s.authenticate("bob", "secret"))), lease)
+}
+
+func (s shared) expectRefused(who string, ctx context.Context, lease int64) {
+	s.t.Helper()
+	denied, key := rpctypes.ErrGRPCPermissionDenied, []byte("/team/k")
+	s.expectOfEveryRead(who, ctx, 0, denied)
+	expect(s.t, who+": a watcher", s.watchFrom(ctx, "/team/k", "", 1).CancelReason, denied.Error())
 	for call, err := range map[string]error{
 		"put":     errOf(s.Put(ctx, &pb.PutRequest{Key: key})),
 		"new key": errOf(s.Put(ctx, &pb.PutRequest{Key: []byte("/team/new/k"), Lease: lease})),
@@ -147,20 +155,20 @@ func (s shared) expectShutOut(lease int64) {
 		"unlock":  errOf(v3lockpb.NewLockClient(s.conn).Unlock(ctx, &v3lockpb.UnlockRequest{Key: key})),
 		"revoke":  errOf(s.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: lease})),
 	} {
-		expectError(s.t, call, err, denied)
+		expectError(s.t, who+": "+call, err, denied)
 	}
 }
 
-func TestAPrivateRootShutsOutAClientWithoutALogin(t *testing.T) {
+func TestAPrivateRootShutsOutAClientWithoutARole(t *testing.T) {
 	withShared(t, func(t *testing.T, s shared) {
-		s.manage(access.Request{Do: access.AddAccount, Name: "ann", Password: secret})
+		s.manage(access.Request{Do: access.AddAccount, Name: "ann", Password: secret, Roles: []string{access.AdminRole}})
 		ann := s.with(must(s.authenticate("ann", "secret")))
-		lease := must(s.LeaseGrant(ann, &pb.LeaseGrantRequest{TTL: 3600})).ID
+		lease := must(openSession(t, s.node, etcd.Identity).Do(t.Context(), sdk.Op{Kind: sdk.OpGrantLease, TTL: 3600_000})).Attributes.Lease
 		written := must(s.Put(ann, &pb.PutRequest{Key: []byte("/team/k"), Lease: lease})).Header.Revision
 		s.expectShutOut(lease)
 		expectError(t, "compact", errOf(s.Compact(t.Context(), &pb.CompactionRequest{Revision: written})), rpctypes.ErrGRPCPermissionDenied)
 		expectError(t, "a renewal", errOf(s.renewal(lease)), rpctypes.ErrGRPCPermissionDenied)
-		s.expectOfEveryRead("with a login", ann, 0, nil)
+		s.expectOfEveryRead("an administrator", ann, 0, nil)
 		expect(t, "the warning", strings.Contains(s.Warning(), "grove setacl --recursive /etcd world:anyone:cdrwa"), true)
 
 		for _, path := range []string{"/etcd", "/etcd/team", "/etcd/team/k", "/etcd/team/other"} {
@@ -180,7 +188,7 @@ func (s shared) renewal(lease int64) (*pb.LeaseKeepAliveResponse, error) {
 }
 
 // The lease has the ACL that release 0.9.0 gives to the leases of clients without a login.
-func TestPrivateKeysInAnOpenRootShutOutAClientWithoutALogin(t *testing.T) {
+func TestPrivateKeysInAnOpenRootShutOutAClientWithoutARole(t *testing.T) {
 	withOpenRoot(t, func(t *testing.T, s shared) {
 		lease := must(openSession(t, s.node, etcd.Identity).Do(t.Context(), sdk.Op{Kind: sdk.OpGrantLease, TTL: 3600_000})).Attributes.Lease
 		s.put("/open", "", lease)
@@ -190,6 +198,18 @@ func TestPrivateKeysInAnOpenRootShutOutAClientWithoutALogin(t *testing.T) {
 		expectError(t, "a renewal", errOf(s.renewal(lease)), nil)
 		restarted := serve(t, s.node, nil)
 		await(t, "a warning", func() bool { return strings.Contains(restarted.Warning(), "clients without a login") })
+	})
+}
+
+func TestALoginLosesNoPermissionOfAnOpenRoot(t *testing.T) {
+	withOpenRoot(t, func(t *testing.T, s shared) {
+		s.manage(access.Request{Do: access.AddAccount, Name: "bob", Password: secret})
+		bob, lease := s.with(must(s.authenticate("bob", "secret"))), s.grant()
+		for call, err := range s.everyCall(bob, "/team") {
+			expectError(t, call, err, nil)
+		}
+		written := must(s.Put(bob, &pb.PutRequest{Key: []byte("/team/k"), Lease: lease})).Header.Revision
+		expectError(t, "compact", errOf(s.Compact(bob, &pb.CompactionRequest{Revision: written})), nil)
 	})
 }
 

@@ -49,7 +49,7 @@ const (
 	// checkInterval is the time between two looks at the root, for the warning.
 	checkInterval = 10 * time.Second
 	// shutOutWarning takes the root.
-	shutOutWarning = "clients without a login cannot use the private keys in %s: give them accounts and run " +
+	shutOutWarning = "clients without a login or a role cannot use the private keys in %s: give them accounts with roles and run " +
 		"'grove space add etcd %[1]s', or open the keys with 'grove setacl --recursive %[1]s world:anyone:cdrwa'"
 )
 

@@ -72,7 +72,7 @@ type rightsModel struct {
 	keys   keysState
 }
 
-func (m *rightsModel) allows(probe string, l *modelLogin, operation, path string) bool {
+func (m *rightsModel) allows(l *modelLogin, operation, path string) bool {
 	grant := func(grants map[string]sdk.Perm) bool {
 		for root, perms := range grants {
 			if strings.HasPrefix(path, root+"/") && perms&modelOperations[operation] != 0 {
@@ -87,7 +87,7 @@ func (m *rightsModel) allows(probe string, l *modelLogin, operation, path string
 	case m.roles[l.user][access.AdminRole]:
 		return true
 	case !m.keys.inSpace(path):
-		return !m.keys.private || probe == "etcd" && l.user != "" // that port gives its private keys to every login
+		return !m.keys.private
 	case path == ownNode && l.user != "u0" && (operation == "read" || operation == "write"):
 		return false
 	}
@@ -325,7 +325,7 @@ func compareWithModel(t *testing.T, keys keysState, steps int) {
 						if q.login.ended && !keys.inSpace(q.path) || !p.takes(q) { // some protocols go on without a login
 							continue
 						}
-						want := m.allows(p.name, q.login, q.operation, q.path)
+						want := m.allows(q.login, q.operation, q.path)
 						if got := p.decide(t, q, want); got != want {
 							t.Errorf("seed %d, step %d, %s: %s at %s allows %s of %s: %v, for %+v with the roles %v of %v",
 								*rightsSeed, step, when, p.name, at.id, q.operation, q.path, got, *q.login, m.roles[q.login.user], m.grants)

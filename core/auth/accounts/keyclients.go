@@ -9,7 +9,7 @@ import (
 
 // etcd's port gives its clients the identity tree.KeyClients, which stored ACLs, leases and rules name. With
 // feature.KeysByRoles that identity adds no right in a space, because its entries count there for the clients of all ports.
-// Outside spaces no role could keep strangers out, so there it stands for that port's logins and certificates.
+// Outside spaces no role could keep strangers out, so there it stands for that port's certificates.
 // Those that the configuration names have the same keys at every port; see Listed.
 
 var _ tree.KeyRoles = (*Table)(nil)
@@ -40,7 +40,7 @@ func (q *query) exceptAtEtcd(who []sdk.Identity, perm sdk.Perm) string {
 	if !tree.Permits(acl, []sdk.Identity{tree.KeyClients}, perm) {
 		return ""
 	}
-	return "; but a client that gets into etcd's port by a certificate or a login may have the keys outside spaces"
+	return "; but a client that gets into etcd's port by a certificate may have the keys outside spaces"
 }
 
 // isAmongKeys reports whether a path lies in a subtree whose revisions are counted.

@@ -17,8 +17,8 @@ type KeyRoles interface {
 	ChoosesKeyClients(path string) bool
 }
 
-// IsAnonymousKeyClient reports whether a client of etcd's port has neither a login nor a certificate. The frontend says so
-// with the identity world:anyone. That client still has KeyClients, because leases and rules name it.
+// IsAnonymousKeyClient reports whether etcd's port has admitted a client without asking who it is. The frontend says so with
+// the identity world:anyone. That client still has KeyClients, because leases and rules name it, and it may have logged in.
 func IsAnonymousKeyClient(who []sdk.Identity) bool {
 	return slices.Contains(who, sdk.Anyone) && slices.Contains(who, KeyClients)
 }

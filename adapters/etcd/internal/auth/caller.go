@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -23,7 +24,7 @@ type Caller struct {
 	guard     *Guard
 	proved    []sdk.Identity                 // by the token or the certificate
 	sessions  *store.Sessions                // nil without a login
-	alone     *store.Sessions                // without the frontend's identity; nil unless byAccount or without a login
+	alone     *store.Sessions                // without the frontend's identity; see currentSessions
 	byAccount bool                           // only its login has let it in; see actsAlone
 	byToken   bool                           // otherwise the client may have a password that it has not needed yet
 	nameless  bool                           // its certificate has no common name, and so names none of etcd's users
@@ -122,28 +123,23 @@ func (c *Caller) LeaseACL() []sdk.ACL {
 // stands for all who may connect. An account that only its login has let in gets it only where roles protect all keys.
 func (c *Caller) actsAlone() bool { return c.byAccount && !c.guard.RootInSpace() }
 
-// isAnonymous reports whether the caller has neither a login nor a certificate.
-func (c *Caller) isAnonymous() bool { return c.proved == nil && c.guard.store.AdmitsAll }
-
 // Identities returns the identities with which the caller acts now.
 func (c *Caller) Identities() []sdk.Identity {
-	if c.actsAlone() || c.isAnonymous() {
+	if c.actsAlone() || c.proved == nil && c.guard.store.AdmitsAll {
 		return c.proved
 	}
 	return c.withFrontend()
 }
 
-func (c *Caller) withFrontend() []sdk.Identity {
-	return append([]sdk.Identity{store.Identity}, c.proved...)
-}
+func (c *Caller) withFrontend() []sdk.Identity { return slices.Concat(c.guard.store.Common, c.proved) }
 
-// currentSessions returns the sessions that have those identities. Those of an anonymous caller are store.Anonymous, unless
-// the root is private: there it needs no shared lease.
+// currentSessions returns the sessions that have those identities. If the port admits all clients, they share their leases
+// through the frontend's identity, unless the root is private: then the leases are those of private keys.
 func (c *Caller) currentSessions(ctx context.Context) (*store.Sessions, error) {
 	if c.actsAlone() {
 		return c.alone, nil
 	}
-	if c.isAnonymous() && !c.guard.RootInSpace() {
+	if c.guard.store.AdmitsAll && !c.guard.RootInSpace() {
 		if root, err := c.guard.store.Status(ctx); err != nil || store.ShutsOutAnonymous(root.ACL) {
 			return c.alone, store.Failure(err)
 		}

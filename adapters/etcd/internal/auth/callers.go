@@ -183,10 +183,7 @@ func (g *Guard) Uses() []usage.Use { return g.callers.Report().Uses(usage.EtcdLo
 // occupy makes a new caller the one of an entry, and returns it.
 func (c *Caller) occupy(entry *bylogin.Entry[login, *Caller]) *Caller {
 	c.entry, c.life, c.end = entry, entry.Context(), entry.End
-	c.sessions = c.guard.store.NewSessions(c.withFrontend())
-	if c.byAccount {
-		c.alone = c.guard.store.NewSessions(c.proved)
-	}
+	c.sessions, c.alone = c.guard.store.NewSessions(c.withFrontend()), c.guard.store.NewSessions(c.proved)
 	return c
 }
 
@@ -194,9 +191,7 @@ func (c *Caller) occupy(entry *bylogin.Entry[login, *Caller]) *Caller {
 func (c *Caller) run() {
 	c.follow()
 	c.sessions.Close()
-	if c.alone != nil {
-		c.alone.Close()
-	}
+	c.alone.Close()
 }
 
 // loginSet has up to MaxCallers logins. When it is full, it starts again.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -28,9 +27,9 @@ func (c *Caller) CheckReads(ctx context.Context, reads []sdk.KeyRead) error {
 			return err
 		}
 	}
-	who, from := c.Identities(), client.Of(ctx)
-	if c.isAnonymous() {
-		who = slices.Clip(store.Anonymous)
+	who, from := c.withFrontend(), client.Of(ctx)
+	if c.actsAlone() {
+		who = c.proved
 	}
 	if !c.byToken && !c.byAccount { // ACLs can name what the clients of one caller do not share
 		who = append(who, sdk.Identity{Scheme: "ip", ID: from.Address})
@@ -75,7 +74,7 @@ func (g *Guard) ShutsOutAnonymous(ctx context.Context, allKeys bool) bool {
 		return g.host.CheckKeys(ctx, g.store.Root, who, []sdk.KeyRead{{Span: sdk.KeyPrefix("")}})
 	}
 	return store.ShutsOutAnonymous(root.ACL) ||
-		allKeys && errors.Is(readAll(store.Anonymous...), sdk.CodeNoAuth) && readAll(store.Identity) == nil
+		allKeys && errors.Is(readAll(g.store.Common...), sdk.CodeNoAuth) && readAll(store.Identity) == nil
 }
 
 // askedBy appends the keys that a request may show, unless only its reply can tell. As in etcd, both branches of a
