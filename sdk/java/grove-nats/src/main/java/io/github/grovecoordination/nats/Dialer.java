@@ -18,6 +18,8 @@ import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
@@ -30,13 +32,16 @@ import javax.net.ssl.TrustManagerFactory;
 record Dialer(Path caFile, Consumer<Options.Builder> change) {
   Session dial(URI url, Login login) throws IOException, InterruptedException {
     FirstError error = new FirstError();
+    ExecutorService callbacks = Threads.serial();
     Options.Builder options = options(List.of(url.toString()), login);
-    options.errorListener(error).noReconnect().ignoreDiscoveredServers();
+    options.errorListener(error).callbackExecutor(callbacks).noReconnect().ignoreDiscoveredServers();
     try {
       return new Session(Nats.connect(options.build()));
     } catch (AuthenticationException e) {
       throw new RefusedException(RefusedException.AUTH_FAILED, "the login is wrong or revoked at " + Servers.address(url));
     } catch (IOException e) {
+      callbacks.shutdown();
+      callbacks.awaitTermination(Service.TIMEOUT.toNanos(), TimeUnit.NANOSECONDS); // a callback has the reason
       throw new IOException("cannot connect to " + Servers.address(url) + ": " + error.text, e);
     }
   }
@@ -49,8 +54,7 @@ record Dialer(Path caFile, Consumer<Options.Builder> change) {
         .dataPortType(VerifiedDataPort.class.getName())
         .executor(Threads.POOL)
         .connectExecutor(Threads.POOL)
-        .scheduledExecutor(Threads.TIMER)
-        .callbackThreadFactory(Threads::create);
+        .scheduledExecutor(Threads.TIMER);
     if (caFile != null) {
       options.sslContext(trust());
     }

@@ -174,7 +174,10 @@ public final class GroveConnection implements AutoCloseable {
       return this;
     }
 
-    /** Changes the options of jnats before each attempt to connect, for example to present a client certificate. */
+    /**
+     * Changes the options of jnats before each attempt to connect, for example to present a client certificate. The options for
+     * reconnects and the error listener have no effect.
+     */
     public Builder options(Consumer<Options.Builder> change) {
       options = Objects.requireNonNull(change, "change");
       return this;

@@ -87,7 +87,8 @@ final class Session {
       }
       return message.getData();
     } catch (TimeoutException e) {
-      throw new IOException("a request to " + subject + " has timed out", e);
+      String last = nats.getLastError() == null ? "" : "; the connection's last error is: " + nats.getLastError();
+      throw new IOException("a request to " + subject + " has timed out" + last, e);
     } catch (ExecutionException | IllegalStateException e) { // jnats throws the latter when it is closed or full
       throw interruption();
     } finally {

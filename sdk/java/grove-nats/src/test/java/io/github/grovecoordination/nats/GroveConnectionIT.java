@@ -40,8 +40,8 @@ class GroveConnectionIT {
   static void start(@TempDir Path cluster) throws Exception {
     member = new Member(cluster.resolve("cluster"));
     member.start();
-    member.admin("role add reader /shop:r");
-    member.admin("create /shop");
+    member.admin("space add shop /shop");
+    member.admin("role add shop.reader /shop:r");
   }
 
   @AfterAll
@@ -72,20 +72,21 @@ class GroveConnectionIT {
 
   @Test
   void aMirrorOutlastsARotationAndEndsAtARevocation() throws Exception {
-    Path login = Files.writeString(folder.resolve("login"), "web:" + member.admin("user add web --service --role reader"));
+    String first = member.admin("user add shop.web --service --role shop.reader");
+    Path login = Files.writeString(folder.resolve("login"), "shop.web:" + first);
     member.admin("create /shop/rotation 1");
     try (GroveConnection grove = asAdmin("127.0.0.1").loginFile(login).connect()) {
       Future<?> mirror = mirror(grove);
       awaitNode("/shop/rotation", "1");
-      String password = member.admin("user password web");
+      String password = member.admin("user password shop.web");
       await(() -> grove.failure().orElse("").contains("wrong or revoked"));
-      Files.writeString(login, "web:" + password);
+      Files.writeString(login, "shop.web:" + password);
       member.admin("set /shop/rotation 2");
       awaitNode("/shop/rotation", "2");
 
-      password = member.admin("user password web");
+      password = member.admin("user password shop.web");
       assertInstanceOf(RefusedException.class, assertThrows(ExecutionException.class, mirror::get).getCause());
-      Files.writeString(login, "web:" + password);
+      Files.writeString(login, "shop.web:" + password);
       await(() -> grove.failure().isEmpty());
     }
   }
@@ -102,8 +103,11 @@ class GroveConnectionIT {
     try (GroveConnection grove = asAdmin("localhost").options(options -> options.serverPool(new Loopback())).connect()) {
       assertTrue(grove.awaitConnected(PATIENCE), grove.failure().toString());
     }
-    try (GroveConnection grove = asAdmin("other.test").options(options -> options.serverPool(new Loopback())).connect()) {
-      await(() -> grove.failure().orElseThrow().contains("No subject alternative DNS name matching other.test"));
+    try (GroveConnection grove = asAdmin("other.test")
+        .options(options -> options.serverPool(new Loopback()).connectionTimeout(PATIENCE)).connect()) {
+      await(() -> grove.failure().orElseThrow().startsWith("cannot connect"));
+      String first = grove.failure().orElseThrow();
+      assertTrue(first.contains("No subject alternative DNS name matching other.test"), first);
     }
   }
 

@@ -6,8 +6,10 @@ import io.github.grovecoordination.nats.StreamChange;
 import io.github.grovecoordination.nats.Subscription;
 import io.nats.client.Connection;
 import io.nats.client.ConnectionListener;
+import io.nats.client.Options;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 
@@ -34,7 +36,7 @@ final class Subscriber {
     try (GroveConnection grove = GroveConnection.to(args[1])
         .caFile(Path.of(System.getenv("SSL_CERT_FILE")))
         .login(login[0], login[1])
-        .options(options -> options.noRandomize().connectionListener(Subscriber::noteMove))
+        .options(Subscriber::configure)
         .connect()) {
       for (int call = 0; call < 2; call++) { // the second call must not acknowledge the change at which the first has failed
         try {
@@ -60,6 +62,14 @@ final class Subscriber {
         Thread.sleep(8000);
         Output.print(List.of("finished"));
       }
+    }
+  }
+
+  /** The story needs the program at the first member, even if a busy machine takes long to load the classes of TLS. */
+  private static void configure(Options.Builder options) {
+    options.noRandomize().connectionListener(Subscriber::noteMove);
+    if (CONNECTION.get() == null) {
+      options.connectionTimeout(Duration.ofSeconds(20));
     }
   }
 
