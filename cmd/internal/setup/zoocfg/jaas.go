@@ -6,8 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/grove-coordination/grove/sdk/shared/textfile"
+	"unicode/utf8"
 )
 
 // loginOption is one option of a login module.
@@ -17,7 +16,7 @@ type loginOption struct{ key, value, where string }
 // It returns the options of all modules of each section. ${NAME} in a value is replaced by a system property. The error is
 // for what Java refuses, too, and shows no values.
 func readLogins(file string, property func(string) (string, bool)) (map[string][]loginOption, error) {
-	text, err := textfile.Read(file)
+	text, err := readText(file)
 	if err != nil {
 		return nil, err
 	}
@@ -99,6 +98,9 @@ func (p *loginParser) word(what string) (string, error) {
 		return "", p.expected(what)
 	}
 	text := p.token.text
+	if strings.ContainsRune(text, utf8.RuneError) { // a password would change
+		return "", errors.New("the text is not UTF-8: save the file as UTF-8")
+	}
 	p.next()
 	return text, nil
 }

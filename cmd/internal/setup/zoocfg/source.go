@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
-	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // Source is what a ZooKeeper server is started with.
@@ -24,7 +23,7 @@ type Source struct {
 	here    []netip.Prefix   // networks of this machine, if it is the server; see readID
 	host    string           // by which the other servers connect, "" for the host of its own line
 	pemBase string           // how the names of converted key stores begin, "" for no conversion
-	aside   []imported.Note  // about paths and options of Java
+	aside   []imported.Note  // about paths, encodings and options of Java
 }
 
 // Parse collects the configuration in data, the file of dynamicConfigFile, the number of the server from the file myid
@@ -62,9 +61,9 @@ func readProperties(name string) ([]entry, error) {
 
 // decodeProperties returns the entries in the contents of such a file.
 func decodeProperties(name string, data []byte) ([]entry, error) {
-	text, err := textfile.Decode(name, data)
-	if err != nil {
-		return nil, err
+	text := strings.TrimPrefix(string(data), "\uFEFF") // an editor's byte-order mark would become a part of the first key
+	if strings.Contains(text, "\x00") {
+		return nil, fmt.Errorf("%s has null bytes, as UTF-16 does: save it as ISO 8859-1 (Latin-1), which is ZooKeeper's encoding", name)
 	}
 	if strings.HasPrefix(strings.TrimSpace(text), "<") {
 		return nil, fmt.Errorf("%s is XML, and no file of ZooKeeper%s", name, keeperAdvice(text))
@@ -132,7 +131,7 @@ func (s *Source) readID(name, id string) error {
 	where := "--id"
 	if data, ok := s.get("dataDir"); id == "" && ok {
 		where = s.find(data, name, filepath.Join(data.value, "myid"))
-		text, err := textfile.Read(where)
+		text, err := readText(where)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -188,6 +187,8 @@ func exists(path string) bool {
 	return err == nil
 }
 
+const latin1Note = "is not ASCII: like ZooKeeper, Grove reads it as ISO 8859-1 (Latin-1), and not as UTF-8"
+
 // add appends entries. An entry of a file overrides a property of the Java command line, because ZooKeeper sets the property
 // again. Otherwise, the last one counts.
 func (s *Source) add(entries ...entry) {
@@ -195,6 +196,9 @@ func (s *Source) add(entries ...entry) {
 	for _, e := range entries {
 		if earlier, found := s.byName[e.name]; e.name != "" && (!e.java || !found || earlier.java) {
 			s.byName[e.name] = e
+		}
+		if e.latin1 {
+			s.aside = append(s.aside, imported.Note{Where: e.where, Key: e.key, Text: latin1Note})
 		}
 	}
 }

@@ -33,26 +33,48 @@ func TestPathsStartFromTheWorkingFolder(t *testing.T) {
 	}
 }
 
-// TestEncodings: UTF-16 is read, a byte-order mark is dropped, and ISO 8859-1 is refused.
-func TestEncodings(t *testing.T) {
+// The values are those that java.util.Properties reads from the same bytes, except after a byte-order mark.
+func TestPropertiesAreLatin1(t *testing.T) {
 	t.Chdir(t.TempDir())
-	wide := "\xff\xfe"
-	for _, c := range "dataDir=/dä\r\nclientPort=2182\r\n" {
-		wide += string([]byte{byte(c), 0})
-	}
+	write(t, "members", "# Z\xfcrich\nserver.1=a:2888:3888\nserver.2=b:2888:3888\n")
 	for text, want := range map[string]string{
-		wide: "dir: /dä/grove",
-		"\uFEFFdataDir=/d\xc3\xa4\nclientPort=2182\n":                "dir: /dä/grove",
-		"dataDir=/${d}\\\r\n  \\u00e4 \r\n# C:\\\r\nclientPort=2182": "dir: /${d}ä/grove",
+		"# Andr\xe9\ndataDir=/d\n":                        "dir: /d/grove",
+		"# Andr\xc3\xa9 \xc3\x85\rdataDir=/d\r":           "dir: /d/grove",
+		"\uFEFFdataDir=/d\n":                              "dir: /d/grove",
+		"dataDir=/d\xe4\n":                                "dir: /dä/grove",
+		"dataDir=/d\xc3\xa4\n":                            "dir: /dÃ¤/grove",
+		"dataDir=/d\xc3\xa0\n":                            "/dÃ\u00a0/grove",
+		"dataDir=/${d}\\\r\n  \\u00e4 \r\n# C:\\\r\n":     "dir: /${d}ä/grove",
+		"dataDir=/d\ndynamicConfigFile=members\n":         "2=b:2888",
+		"# \xe9\r\ndataDir=/d\xc3\xa4\r\ninitLimit=5\r\n": "! zoo.cfg:2: dataDir: " + latin1Note,
 	} {
-		write(t, "zoo.cfg", text)
-		if got := translated(t, "zoo.cfg", nil, ""); !strings.Contains(got, want) || !strings.Contains(got, ":2182") {
+		write(t, "zoo.cfg", text+"clientPort=2182")
+		if got := translated(t, "zoo.cfg", nil, "1"); !strings.Contains(got, want) || !strings.Contains(got, ":2182") {
 			t.Errorf("%q: %s", text, got)
 		}
 	}
-	write(t, "zoo.cfg", "clientPort=2182\ndataDir=/d\xe4\n")
-	if got := translated(t, "zoo.cfg", nil, ""); !strings.HasPrefix(got, "error: zoo.cfg:2:11: the text is not UTF-8") {
-		t.Errorf("ISO 8859-1: %s", got)
+	write(t, "zoo.cfg", "\xff\xfed\x00a\x00")
+	if got := translated(t, "zoo.cfg", nil, ""); !strings.HasPrefix(got, "error: zoo.cfg has null bytes, as UTF-16 does") {
+		t.Errorf("UTF-16: %s", got)
+	}
+}
+
+// Java reads myid and the login configuration as UTF-8, and does not mind other bytes in the parts that it skips.
+func TestOtherFilesMayHaveLatin1InComments(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, "zoo.cfg", "dataDir=data\nclientPort=2181\nserver.1=a:2888:3888\nserver.2=b:2888:3888\n")
+	write(t, "data/myid", "2\n# Z\xfcrich\n")
+	if got := translated(t, "zoo.cfg", nil, ""); !strings.Contains(got, `id: "2"`) {
+		t.Errorf("myid: %s", got)
+	}
+	write(t, "jaas.conf", "// Andr\xe9\nServer { a.B required user_a=\"pä\"; };")
+	sections, err := readLogins("jaas.conf", nil)
+	if err != nil || sections["Server"][0].value != "pä" {
+		t.Errorf("in a comment: %v, %v", sections, err)
+	}
+	write(t, "jaas.conf", "Server {\na.B required user_a=\"p\xe4\"; };")
+	if _, err := readLogins("jaas.conf", nil); err == nil || !strings.HasPrefix(err.Error(), "jaas.conf:2: the text is not UTF-8") {
+		t.Errorf("in a password: %v", err)
 	}
 }
 

@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/datadriven"
-
-	"github.com/grove-coordination/grove/sdk/shared/textfile"
 )
 
 // TestTranslate reads the configurations of testdata/translate.txt: "import" has a zoo.cfg, with the arguments id and
@@ -102,9 +100,8 @@ func TestEveryEntryIsAccountedFor(t *testing.T) {
 func FuzzProperties(f *testing.F) {
 	f.Add("a=b\nc : d\\\n  e\n#f\n\\u00e4\\ud83d\\ude00=\\t\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		text, _ = textfile.Decode("f", []byte(text))
 		entries, err := parseProperties("f", text)
-		if err == nil && len(entries) > strings.Count(text, "\n")+1 {
+		if err == nil && len(entries) > strings.Count(text, "\n")+strings.Count(text, "\r")+1 {
 			t.Errorf("%d entries of %q", len(entries), text)
 		}
 	})
