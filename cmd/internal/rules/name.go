@@ -3,6 +3,7 @@ package rules
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -45,6 +46,60 @@ func FullName(ctx context.Context, c *client.Client, name string, patterns ...st
 		return name, err
 	}
 	return space + admit.SpaceMark + name, nil
+}
+
+// FindToRead returns the full name of an installed rule for a command that changes nothing. If FullName leads to no rule, it
+// takes the rule with this short name in any space that the user can list.
+func FindToRead(ctx context.Context, c *client.Client, name string) (string, error) {
+	full, others, err := candidates(ctx, c, name)
+	switch {
+	case len(others) == 0:
+		return full, err
+	case len(others) > 1:
+		return "", needsFullName(others)
+	}
+	return others[0], nil
+}
+
+// FindToChange is FindToRead for a command that changes the rule. It takes only a space of which an administrator has made
+// the user an owner, and none for an operator, whose short names mean the cluster's rules.
+func FindToChange(ctx context.Context, c *client.Client, name string) (string, error) {
+	full, others, err := candidates(ctx, c, name)
+	if len(others) == 0 {
+		return full, err
+	}
+	reply, err := access.Do(ctx, c, access.Request{Do: access.Self})
+	if err != nil {
+		return "", err
+	}
+	caller := reply.Caller
+	own := slices.DeleteFunc(slices.Clone(others), func(other string) bool {
+		space := strings.TrimSuffix(SpacePrefix(other), admit.SpaceMark)
+		return !slices.Contains(ownedSpaces(caller), space) || slices.Contains(caller.GuestRoles, access.OwnerRole(space))
+	})
+	if len(own) != 1 || slices.Contains(caller.Rights, access.RightRules) {
+		return "", needsFullName(others)
+	}
+	return own[0], nil
+}
+
+// candidates returns the result of FullName. If no rule has that name, others lists the spaces' rules with the short name.
+func candidates(ctx context.Context, c *client.Client, name string) (full string, others []string, err error) {
+	full, err = FullName(ctx, c, name)
+	if err != nil || SpacePrefix(name) != "" {
+		return full, nil, err
+	}
+	names, _, _ := c.Children(ctx, admit.RulesRoot) // a user who may not list the rules can still name a rule
+	if slices.Contains(names, full) {
+		return full, nil, nil
+	}
+	others = slices.DeleteFunc(names, func(other string) bool { return SpacePrefix(other) == "" || other != SpacePrefix(other)+name })
+	slices.Sort(others)
+	return full, others, nil
+}
+
+func needsFullName(names []string) error {
+	return fmt.Errorf("give the full name of the rule: %s", strings.Join(names, " or "))
 }
 
 // defaultSpace returns the caller's space that has the patterns, or else the only one that an administrator has given it,

@@ -32,7 +32,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 		Long: "Change the parts of a rule that the flags name, and keep the previous version for rollback.\n" +
 			"Without flags, make an outdated rule work like a new rule.",
 		Args: cli.RangeArgs(1, 1),
-		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
+		RunE: ruleAction(env, rules.FindToChange, func(ctx context.Context, c *client.Client, name string) error {
 			v.Edition = from.edition
 			v.ForWrite(ctx, c, "--allow-weak")
 			wanted, m, err := from.read(ctx)
@@ -108,7 +108,7 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 		Use:   "rollback NAME",
 		Short: "Return to the rule as it was before the last install, upgrade or rollback",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
+		RunE: ruleAction(env, rules.FindToChange, func(ctx context.Context, c *client.Client, name string) error {
 			return impact.change(ctx, env, c, changed(ctx, c, name, rules.Rollback), func() error {
 				stop := noteSlowWrite(env.Out)
 				err := rules.Edit(ctx, c, name, rules.Rollback)
@@ -137,7 +137,7 @@ func modeCommand(env *cli.Env) *cobra.Command {
 			return err
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
+			return ruleAction(env, rules.FindToChange, func(ctx context.Context, c *client.Client, name string) error {
 				return impact.change(ctx, env, c, changed(ctx, c, name, rules.ToMode(args[1])), func() error {
 					return retry.IfLost(ctx, func() error { return rules.SetMode(ctx, c, name, args[1]) })
 				})
@@ -153,7 +153,7 @@ func showCommand(env *cli.Env) *cobra.Command {
 		Use:   "show NAME",
 		Short: "Print a rule, and its state on the server at --admin",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
+		RunE: ruleAction(env, rules.FindToRead, func(ctx context.Context, c *client.Client, name string) error {
 			r, err := rules.Read(ctx, c, name)
 			if err != nil {
 				return err
@@ -231,14 +231,17 @@ func formatSettings(settings json.RawMessage) string {
 	return strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n"+strings.Repeat(" ", 10))
 }
 
+// ruleFinder returns the full name of the rule that a user has named.
+type ruleFinder func(ctx context.Context, c *client.Client, name string) (string, error)
+
 // ruleAction returns a RunE function that calls body in a session with the name of a rule. Its errors name the command and
 // the rule.
-func ruleAction(env *cli.Env, body func(ctx context.Context, c *client.Client, name string) error) func(*cobra.Command, []string) error {
+func ruleAction(env *cli.Env, find ruleFinder, body func(ctx context.Context, c *client.Client, name string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		ctx, cancel := timeout.With(cmd.Context(), env.Conn.Timeout)
 		defer cancel()
 		err := env.WithClient(ctx, func(c *client.Client) error {
-			name, err := rules.FullName(ctx, c, args[0])
+			name, err := find(ctx, c, args[0])
 			if err != nil {
 				return err
 			}

@@ -73,7 +73,7 @@ func removeCommand(env *cli.Env) *cobra.Command {
 		Short: "Remove a rule, and its modules if no other rule uses them",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			name, err := rules.FullName(ctx, c, args[0])
+			name, err := rules.FindToChange(ctx, c, args[0])
 			if err == nil && dryRun {
 				err = previewRemoval(ctx, env.Out, c, name)
 			} else if err == nil {

@@ -95,7 +95,9 @@ func (tr *dryRun) run(ctx context.Context, out *cli.Output, c *client.Client, fi
 func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string) (cfg rehearse.Config, err error) {
 	if fileOrRule != "" {
 		isEngine := modulefile.IsEngine(".", fileOrRule)
-		if _, err := os.Stat(fileOrRule); isEngine || errors.Is(err, os.ErrNotExist) && !modulefile.IsAddress(fileOrRule) {
+		info, err := os.Stat(fileOrRule)
+		isNoFile := errors.Is(err, os.ErrNotExist) || err == nil && info.IsDir() // a rule's source often has a directory with its name
+		if isEngine || isNoFile && !modulefile.IsAddress(fileOrRule) {
 			installed, err := loadInstalled(ctx, c, fileOrRule)
 			if err == nil {
 				err = refuseRuleFlags(tr.cmd.LocalFlags())
@@ -142,7 +144,7 @@ func refuseRuleFlags(flags *pflag.FlagSet) (err error) {
 var errNoSuchRule = errors.New("there is neither a file nor a rule with this name")
 
 func loadInstalled(ctx context.Context, c *client.Client, name string) (cfg rehearse.Config, err error) {
-	name, err = rules.FullName(ctx, c, name)
+	name, err = rules.FindToRead(ctx, c, name)
 	if err != nil {
 		return cfg, err
 	}
