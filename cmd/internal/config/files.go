@@ -1,6 +1,8 @@
 package config
 
 import (
+	"io/fs"
+	"os"
 	"slices"
 	"strings"
 )
@@ -9,6 +11,12 @@ import (
 type namedFile struct {
 	key, path string
 	required  bool // the server or its frontend cannot start without the file
+}
+
+// setting returns the key without the part of its value that names the file.
+func (f namedFile) setting() string {
+	key, _, _ := strings.Cut(f.key, ":")
+	return key
 }
 
 // inputFiles returns the files that a server can read. A setting without a value has an empty path.
@@ -33,6 +41,31 @@ func (c *Config) inputFiles() []namedFile {
 			namedFile{"oidc.providers: token_file", p.TokenFile, true}, namedFile{"oidc.providers: keys_file", p.KeysFile, true})
 	}
 	return files
+}
+
+// Unread lists the settings whose files a check must not read.
+type Unread []string
+
+// Has reports whether one of the settings begins with one of the prefixes.
+func (u Unread) Has(prefixes ...string) bool {
+	return slices.ContainsFunc(u, func(key string) bool {
+		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+	})
+}
+
+// Unread returns the settings that name a path within assumed, or a pipe, whose content belongs to the server. With any
+// assumed path it also returns data.key_command, because that command may need the path.
+func (c *Config) Unread(assumed []string) (keys Unread) {
+	for _, f := range append(c.inputFiles(), namedFile{key: "data.dir", path: c.DataDir}) {
+		info, err := os.Stat(f.path)
+		if f.path != "" && (isWithin(f.path, assumed) || err == nil && info.Mode()&fs.ModeNamedPipe != 0) {
+			keys = append(keys, f.setting())
+		}
+	}
+	if len(c.Keys.Command) > 0 && len(assumed) > 0 {
+		keys = append(keys, "data.key_command")
+	}
+	return slices.Compact(keys)
 }
 
 // Files returns the files that the settings name, and the words of their commands, which may name more files.

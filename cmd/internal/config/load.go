@@ -68,14 +68,15 @@ func Check(values map[string]any, origin func(key string) string) error {
 	return err
 }
 
-// CheckFile returns the error that Load would return for this content. patch is the source of some values, or nil.
-func CheckFile(name string, data []byte, patch *Document) error {
+// ParseFile returns what Load would return for this content, without the environment. patch is the source of some values,
+// or nil.
+func ParseFile(name string, data []byte, patch *Document) (Config, error) {
 	l, err := newLoader()
 	if err == nil {
 		err = l.readContent(name, data)
 	}
 	if err != nil {
-		return err
+		return Config{}, err
 	}
 	if patch != nil {
 		for key := range patch.Values {
@@ -84,8 +85,7 @@ func CheckFile(name string, data []byte, patch *Document) error {
 			}
 		}
 	}
-	_, err = l.config()
-	return err
+	return l.config()
 }
 
 // loader merges the sources, and remembers for each key which source set it.

@@ -27,6 +27,12 @@ func (c *Config) canReload(key string, next *Config) bool {
 	return slices.Contains(reloadable, key)
 }
 
+// ReloadsFile reports whether a reload of a server that runs with c reads a file again for each setting that names it.
+func (c *Config) ReloadsFile(path string) bool {
+	naming := slices.DeleteFunc(c.inputFiles(), func(f namedFile) bool { return f.path != path })
+	return len(naming) > 0 && !slices.ContainsFunc(naming, func(f namedFile) bool { return !c.canReload(f.setting(), c) })
+}
+
 // listedAddress returns the address of this server in cluster.members, or "".
 func (c *Config) listedAddress() string {
 	if i := slices.IndexFunc(c.Members, func(m Member) bool { return m.ID == c.NodeID }); i >= 0 {

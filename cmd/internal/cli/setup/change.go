@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/setup/clusterdir"
 )
 
-const reloadAdvice = "Copy the members' files to their hosts, and send the servers SIGHUP."
+const reloadAdvice = "Copy the members' files to their hosts, and reload the members with 'systemctl reload grove' or SIGHUP."
 
 const listsAdvice = "Copy the members' files that have changed to their hosts. The running members need no restart."
 
@@ -114,11 +114,14 @@ func (in *initializer) configureCommand() *cobra.Command {
 				return errors.New("init configure: name a file with settings, or give --encrypt, --require-login, --name or --copy")
 			}
 			return in.change(func(f *clusterdir.Folder, _ []string) (string, error) {
-				advice := "Copy the members' files to their hosts, and restart the members one at a time.\n" + hostEditsAdvice
+				if err := f.Configure(s); err != nil {
+					return "", err
+				}
+				advice := applyAdvice(f.NeedRestart()) + "\n" + hostEditsAdvice
 				if s.Encrypt {
 					advice += "\nNever overwrite a data.key that a host already has: its data needs that key.\n" + in.keyAdvice()
 				}
-				return advice, f.Configure(s)
+				return advice, nil
 			})(cmd, args)
 		},
 	}
@@ -127,6 +130,14 @@ func (in *initializer) configureCommand() *cobra.Command {
 	cmd.Flags().StringVar(&s.Only, "member", "", "change only this `MEMBER`")
 	in.addDaysFlag(cmd)
 	return cmd
+}
+
+// applyAdvice says how running members get new settings. needRestart lists the changes that a reload does not apply.
+func applyAdvice(needRestart []string) string {
+	if len(needRestart) == 0 {
+		return reloadAdvice
+	}
+	return "Copy the members' files to their hosts, and restart the members one at a time, for the change of " + strings.Join(needRestart, ", ") + "."
 }
 
 // readPatch reads a partial configuration from a file, or from stdin if the name is "-".

@@ -95,7 +95,7 @@ func (f *Folder) putConfig(c *memberConfig, patch *config.Document) error {
 	}
 	text, err := c.Bytes()
 	if err == nil {
-		err = config.CheckFile(c.Name, text, patch)
+		_, err = config.ParseFile(c.Name, text, patch)
 	}
 	if err != nil {
 		return err
