@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -143,6 +144,9 @@ type noAdminError struct {
 
 // Error implements error.
 func (e *noAdminError) Error() string {
+	if _, proxied := errors.AsType[*network.ProxyError](e.cause); proxied {
+		return fmt.Sprintf("the server at %s has its admin port at %s: %v", e.server, e.admin, e.cause)
+	}
 	return fmt.Sprintf("the server at %s has its admin port at %s, which cannot be reached from here: name another way to it with --admin HOST:PORT",
 		e.server, e.admin)
 }

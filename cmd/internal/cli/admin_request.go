@@ -52,7 +52,12 @@ func (a *AdminClient) Reach(ctx context.Context, address string) error {
 	if err == nil {
 		resp.Body.Close()
 	} else if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("its admin port at %s %w within %v", address, ErrSilent, limit)
+		silent := fmt.Errorf("its admin port at %s %w within %v", address, ErrSilent, limit)
+		if proxied, ok := errors.AsType[*network.ProxyError](err); ok {
+			proxied.Err = silent
+			return proxied
+		}
+		return silent
 	}
 	return nil
 }
@@ -75,7 +80,7 @@ func (a *AdminClient) GetWithLogin(ctx context.Context, address, path string) (*
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024)) // a part is good enough
 	reason, _, _ := strings.Cut(string(text), "\n")
-	return nil, fmt.Errorf("%w: %s", ErrStarting, reason)
+	return nil, network.NameAdminProxy(resp, fmt.Errorf("%w: %s", ErrStarting, reason))
 }
 
 // authorization returns the value of the header Authorization, or "" without a login.
@@ -107,10 +112,12 @@ func (a *AdminClient) GetJSON(ctx context.Context, address, path string, v any) 
 func (a *AdminClient) get(ctx context.Context, address, path, authorization string) (*http.Response, error) {
 	client, url := network.AdminClient(ctx), "http://"+address+path
 	if strings.HasPrefix(address, secureScheme) {
-		current, err := a.conn.tlsFor([]string{strings.TrimPrefix(address, secureScheme)})
+		current, err := a.conn.tlsSource()
 		if err != nil {
 			return nil, err
 		}
+		port := []string{strings.TrimPrefix(address, secureScheme)}
+		current = a.conn.forLogin(a.conn.acceptMembers(current, port), port)
 		client, url = network.HTTPClient(ctx, current()), address+path
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
@@ -137,14 +144,19 @@ func IsTLSRefusal(err error) bool {
 	return untrusted || err != nil && strings.Contains(err.Error(), "remote error: tls:")
 }
 
+// StatusError returns the error for a response of the admin port with an unexpected status. A proxy may have sent it.
+func StatusError(resp *http.Response) error {
+	return network.NameAdminProxy(resp, fmt.Errorf("%s: %s", resp.Request.URL, resp.Status))
+}
+
 // decodePage decodes a response into v, and closes its body.
 func decodePage(resp *http.Response, v any) error {
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
+		return StatusError(resp)
 	}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, MaxAdminReply)).Decode(v); err != nil {
-		return fmt.Errorf("%s: %w", resp.Request.URL, err)
+		return network.NameAdminProxy(resp, fmt.Errorf("%s: %w", resp.Request.URL, err))
 	}
 	return nil
 }

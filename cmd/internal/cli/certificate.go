@@ -11,14 +11,13 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 )
 
-// tlsFor returns the TLS source for a port that takes a certificate for a login. If the user's login overrides the
+// forLogin returns the TLS source for a port that takes a certificate for a login. If the user's login overrides the
 // certificate, the command shows that only to a port that refuses a handshake without one.
-func (c *Connection) tlsFor(addresses []string) (tlsSource, error) {
-	current, err := c.tlsSource()
-	if err != nil || c.tls.cert == "" || !c.LoginOverrides("tls-cert") {
-		return current, err
+func (c *Connection) forLogin(current tlsSource, addresses []string) tlsSource {
+	if c.tls.cert == "" || !c.LoginOverrides("tls-cert") {
+		return current
 	}
-	return func() *tls.Config { return c.withholdCertificate(current(), addresses) }, nil
+	return func() *tls.Config { return c.withholdCertificate(current(), addresses) }
 }
 
 // withholdCertificate changes a configuration so that it shows its certificate only if the port demands it.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +34,7 @@ type Connection struct {
 	profile profile.Profile
 	sources map[string]source // of the flags, by name
 	demands *certificateDemands
+	asked   *sync.Map // its keys are the addresses of the members that have sent a report; copies of the Connection share it
 
 	stderr    io.Writer
 	onWarning func(sdk.Warning) // see client.Config
@@ -45,10 +47,11 @@ type Connection struct {
 func (c *Connection) ClientConfig() (config client.Config, err error) {
 	config.OnWarning, config.ReadOnly, config.RequestLimit = c.onWarning, c.readOnly, c.RequestLimit
 	config.Servers = splitList(c.Servers)
-	current, err := c.tlsFor(config.Servers)
+	current, err := c.tlsSource()
 	if err != nil {
 		return config, err
 	}
+	current = c.forLogin(current, config.Servers)
 	if config.TLS = current(); config.TLS != nil {
 		config.RenewTLS = func() (*tls.Config, error) { return current(), nil }
 	}

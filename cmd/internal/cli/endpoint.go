@@ -52,7 +52,7 @@ type Endpoint struct {
 // For the admin port, [AdminClient] also obeys --admin, and checks that the port belongs to the server at --server.
 func (c *Connection) Endpoint(ctx context.Context, port Port) (Endpoint, error) {
 	if list := c.profile.Values[port.Key()]; list != "" && c.settingsErr == nil {
-		return c.EndpointAt(port, splitList(list))
+		return c.endpoint(port, splitList(list), true)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
@@ -65,36 +65,44 @@ func (c *Connection) Endpoint(ctx context.Context, port Port) (Endpoint, error) 
 	if port == PortNATS && (err != nil || search.isForwarded()) {
 		other := search.findNATS(ctx, found)
 		if other != "" && other != found {
-			endpoint, err := c.EndpointAt(port, []string{other})
-			endpoint.Assumed, endpoint.External = true, report.Directory != nil && report.Directory.ExternalNATS
+			external := report.Directory != nil && report.Directory.ExternalNATS
+			endpoint, err := c.endpoint(port, []string{other}, !external)
+			endpoint.Assumed, endpoint.External = true, external
 			return endpoint, err
 		}
 	}
 	if err != nil {
 		return Endpoint{}, err
 	}
-	return c.EndpointAt(port, []string{found})
+	return c.endpoint(port, []string{found}, true)
 }
 
 // EndpointAt returns the endpoint of a port whose URLs are known.
 func (c *Connection) EndpointAt(port Port, urls []string) (Endpoint, error) {
+	return c.endpoint(port, urls, false)
+}
+
+// endpoint implements EndpointAt. ofMembers says that the URLs belong to the members of the cluster.
+func (c *Connection) endpoint(port Port, urls []string, ofMembers bool) (Endpoint, error) {
 	secure := !slices.ContainsFunc(urls, isPlain)
 	endpoint := Endpoint{URLs: urls, Login: func() (string, string, error) { return c.passwordLogin(port, secure) }}
-	var err error
-	if port == PortNATS { // it takes no certificate for a login
-		endpoint.RenewTLS, err = c.tlsSource()
-	} else {
-		var addresses []string
-		for _, text := range urls {
-			_, address, _ := strings.Cut(text, "://")
-			addresses = append(addresses, address)
-		}
-		endpoint.RenewTLS, err = c.tlsFor(addresses)
+	current, err := c.tlsSource()
+	if err != nil {
+		return endpoint, err
 	}
-	if err == nil {
-		endpoint.TLS = endpoint.RenewTLS()
+	var addresses []string
+	for _, text := range urls {
+		_, address, _ := strings.Cut(text, "://")
+		addresses = append(addresses, address)
 	}
-	return endpoint, err
+	if ofMembers {
+		current = c.acceptMembers(current, addresses)
+	}
+	if port != PortNATS { // that port takes no certificate for a login
+		current = c.forLogin(current, addresses)
+	}
+	endpoint.RenewTLS, endpoint.TLS = current, current()
+	return endpoint, nil
 }
 
 // PortURL returns the URL at which this machine reaches a port of the server that has sent a report from an address. It

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -24,7 +25,10 @@ type Env struct {
 
 // NewEnv returns an Env with these streams. [Env.AddFlags] and [Env.LoadSettings] fill in its settings.
 func NewEnv(stdin io.Reader, stdout, stderr io.Writer) *Env {
-	conn := &Connection{stderr: stderr, onWarning: warningPrinter(stderr), sources: make(map[string]source), demands: new(certificateDemands)}
+	conn := &Connection{
+		stderr: stderr, onWarning: warningPrinter(stderr), sources: make(map[string]source),
+		demands: new(certificateDemands), asked: new(sync.Map),
+	}
 	conn.unanswered = new(atomic.Bool)
 	return &Env{Stdin: stdin, Out: &Output{Stdout: stdout, Stderr: stderr}, Conn: conn, Admin: &AdminClient{conn: conn}}
 }

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
-
-	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/client"
 
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/shared/simtest"
 )
 
@@ -135,5 +135,5 @@ func TestIsSameServer(t *testing.T) {
 }
 
 func adminClient(servers, admin string) *AdminClient {
-	return &AdminClient{Address: admin, conn: &Connection{Servers: servers}}
+	return &AdminClient{Address: admin, conn: &Connection{Servers: servers, asked: new(sync.Map)}}
 }

@@ -73,6 +73,7 @@ func (c *Connection) survey(ctx context.Context, ask func(context.Context, []str
 		return FetchClusterReport(ctx, address, secure)
 	})
 	if result.Report != nil {
+		c.asked.Store(result.Server, true)
 		return result, nil
 	}
 	for _, a := range result.Answers {

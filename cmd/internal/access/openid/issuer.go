@@ -40,7 +40,7 @@ func newIssuer(settings *config.Provider) (_ *issuer, err error) {
 		}
 	}
 	i := &issuer{settings, &http.Transport{
-		TLSClientConfig: secure, TLSHandshakeTimeout: fetchTimeout, DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment,
+		TLSClientConfig: secure, TLSHandshakeTimeout: fetchTimeout, DisableKeepAlives: true, Proxy: network.Proxy,
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, fetchTimeout) // the transport does not end a dial with its request
 			defer cancel()
@@ -83,7 +83,7 @@ func (i *issuer) RoundTrip(request *http.Request) (*http.Response, error) {
 			return nil, fmt.Errorf("ca_file: %w", err)
 		}
 	}
-	response, err := transport.RoundTrip(request)
+	response, err := network.NamingProxy(transport).RoundTrip(request)
 	if err != nil {
 		return nil, err
 	}

@@ -344,3 +344,19 @@ func TestRequiredClaimsNeedOneOfTheirValues(t *testing.T) {
 		v.refuses(i.token(key, claims{"hd": "a.example"}), "lacks the required claim staff=true")
 	})
 }
+
+func TestARefusalNamesTheProxy(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		proxy := startIssuer(t)
+		proxy.answer(down)
+		t.Setenv("HTTPS_PROXY", proxy.url)
+		t.Setenv("NO_PROXY", "other.invalid")
+		settings := proxy.settings()
+		settings.Issuer = "https://login.invalid"
+		v := start(t, settings)
+		time.Sleep(time.Second)
+		if problem := v.States()[0].Problem; !strings.Contains(problem, "the proxy "+proxy.url) {
+			t.Error(problem)
+		}
+	})
+}

@@ -222,7 +222,7 @@ func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.D
 	case http.StatusNotFound:
 		return top, errors.New("this is not an admin port (listen.admin)")
 	}
-	return top, fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
+	return top, cli.StatusError(resp)
 }
 
 // printTop prints one list. On a terminal, it replaces the previous list.

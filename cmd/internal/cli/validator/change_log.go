@@ -76,5 +76,5 @@ func fetchChangeLog(ctx context.Context, env *cli.Env, from int64) ([]rehearse.T
 		}
 		return nil, fmt.Errorf("%s: the change log no longer has all changes after this zxid%s", resp.Request.URL, advice)
 	}
-	return nil, fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
+	return nil, cli.StatusError(resp)
 }

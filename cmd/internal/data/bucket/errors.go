@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 )
 
 // The error of a refused request can match these errors.
@@ -27,6 +29,7 @@ func (b *Bucket) failure(operation, name string, err error) error {
 		err = request.Err
 	}
 	host := b.client.EndpointURL().Host
+	fromStore := minio.ToErrorResponse(err).StatusCode != 0 && b.client.EndpointURL().Scheme == "https" // no proxy can answer in TLS
 	switch response := minio.ToErrorResponse(err); {
 	case err == nil:
 		return nil
@@ -41,6 +44,9 @@ func (b *Bucket) failure(operation, name string, err error) error {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF),
 		strings.HasPrefix(err.Error(), "Connection closed by foreign host"): // The library replaces io.EOF with this text.
 		err = fmt.Errorf("the store at %s sent an incomplete response", host)
+	}
+	if !fromStore {
+		err = network.NameProxy(b.client.EndpointURL(), err)
 	}
 	return fmt.Errorf("%s %s: %w", operation, b.URL(name), err)
 }

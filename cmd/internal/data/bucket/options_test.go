@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 )
@@ -101,4 +102,15 @@ func TestListTellsAMissingObjectFromADeniedObject(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestARefusalNamesTheProxy(t *testing.T) {
+	for _, scheme := range []string{"http", "https"} {
+		synctest.Test(t, func(t *testing.T) {
+			b, _ := serve(t, refuse(403, "AccessDenied"), "AWS_ENDPOINT_URL="+scheme+"://store.invalid", "NO_PROXY=other.invalid",
+				strings.ToUpper(scheme)+"_PROXY=http://ann:hush@proxy.invalid:3128")
+			_, err := b.Stat(t.Context(), "a")
+			wantError(t, err, "the proxy http://proxy.invalid:3128")
+		})
+	}
 }

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"os"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 )
 
 const (
@@ -32,12 +34,12 @@ func newTransport(dial dialFunc, caFile string) (*http.Transport, error) {
 		}
 	}
 	return &http.Transport{
-		Proxy:              http.ProxyFromEnvironment,
+		Proxy:              network.Proxy,
 		TLSClientConfig:    config,
 		DisableCompression: true,
 		IdleConnTimeout:    stallTimeout * 2 / 3,
-		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := dial(ctx, network, address)
+		DialContext: func(ctx context.Context, protocol, address string) (net.Conn, error) {
+			conn, err := dial(ctx, protocol, address)
 			if err != nil {
 				return nil, err
 			}

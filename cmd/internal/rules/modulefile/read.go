@@ -88,7 +88,7 @@ func fetch(ctx context.Context, address *url.URL, digest string) ([]byte, error)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the server answers %s", response.Status)
+		return nil, network.NameProxy(response.Request.URL, fmt.Errorf("the server answers %s", response.Status))
 	}
 	return readPinned(response.Body, digest)
 }

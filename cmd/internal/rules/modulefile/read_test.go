@@ -118,3 +118,15 @@ func TestRegistry(t *testing.T) {
 	expect(t, "oci://"+host+"/changed@"+digestOf(plain), "should have "+digestOf(code))
 	expect(t, "oci://"+host+"/changed@"+digestOf(image), digestOf(plain))
 }
+
+func TestARefusalNamesTheProxy(t *testing.T) {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	defer proxy.Close()
+	for _, variable := range []string{"HTTP_PROXY", "HTTPS_PROXY"} {
+		t.Setenv(variable, strings.Replace(proxy.URL, "//", "//ann:secret@", 1))
+	}
+	t.Setenv("NO_PROXY", "other.invalid")
+	for _, scheme := range []string{"http", "https", "oci"} {
+		expect(t, scheme+"://modules.invalid/a@"+digestOf(code), "the proxy "+proxy.URL)
+	}
+}

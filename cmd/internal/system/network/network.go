@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
-	"net/url"
 
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -76,30 +75,4 @@ func HTTPClient(ctx context.Context, secure *tls.Config) *http.Client {
 		transport.DialContext = n.DialContext
 	}
 	return &http.Client{Transport: transport}
-}
-
-// AdminClient returns a client for an admin port without TLS, which follows HTTP_PROXY and NO_PROXY.
-func AdminClient(ctx context.Context) *http.Client {
-	if _, ok := ctx.Value(key{}).(Network); ok {
-		return HTTPClient(ctx, nil)
-	}
-	return &http.Client{Transport: &http.Transport{Proxy: unlessLogin(http.ProxyFromEnvironment), DisableKeepAlives: true}}
-}
-
-// unlessLogin keeps a request with a login from the proxy, which could read it.
-func unlessLogin(proxy func(*http.Request) (*url.URL, error)) func(*http.Request) (*url.URL, error) {
-	return func(r *http.Request) (*url.URL, error) {
-		if r.Header.Get("Authorization") != "" {
-			return nil, nil
-		}
-		return proxy(r)
-	}
-}
-
-// DownloadClient returns a client for the internet, which uses the proxy that the environment names.
-func DownloadClient(ctx context.Context) *http.Client {
-	if _, ok := ctx.Value(key{}).(Network); ok {
-		return HTTPClient(ctx, nil)
-	}
-	return http.DefaultClient
 }
