@@ -266,18 +266,25 @@ func openDataDir(path, id string) (*dataDir, error) {
 
 // claim writes the node's id into a new folder, or compares it with the one there.
 func (d *dataDir) claim(id string) error {
-	name := filepath.Join(d.path, "node.id")
-	have, err := os.ReadFile(name)
+	err := checkOwner(d.path, id)
+	if !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if err := disk.WriteFile(filepath.Join(d.path, "node.id"), id+"\n"); err != nil {
+		return fmt.Errorf("data folder: %w", err)
+	}
+	return nil
+}
+
+// checkOwner returns an error unless a folder belongs to a node. The error has os.ErrNotExist for a new folder.
+func checkOwner(path, id string) error {
+	have, err := os.ReadFile(filepath.Join(path, "node.id"))
 	switch {
-	case errors.Is(err, os.ErrNotExist):
-		if err := disk.WriteFile(name, id+"\n"); err != nil {
-			return fmt.Errorf("data folder: %w", err)
-		}
 	case err != nil:
 		return fmt.Errorf("data folder: %w", err)
-	case strings.TrimSpace(string(have)) != id && !disk.HasLogOf(d.path, id):
+	case strings.TrimSpace(string(have)) != id && !disk.HasLogOf(path, id):
 		return fmt.Errorf("data folder %s belongs to node %q, and this is node %q: correct node.id or data.dir",
-			d.path, strings.TrimSpace(string(have)), id)
+			path, strings.TrimSpace(string(have)), id)
 	}
 	return nil
 }

@@ -57,6 +57,12 @@ func (s *Supervisor) Specs() (specs []Spec) {
 	return specs
 }
 
+// Check returns the error that Run would return for specs. It starts nothing.
+func Check(specs []Spec) error {
+	_, err := (&Supervisor{log: slog.New(slog.DiscardHandler)}).prepare(specs)
+	return err
+}
+
 // prepare checks all specs before anything is started.
 func (s *Supervisor) prepare(specs []Spec) ([]*supervised, error) {
 	var plugins []*supervised

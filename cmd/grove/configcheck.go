@@ -21,10 +21,13 @@ func configCheckCommand(out *cli.Output) *cobra.Command {
 		Use:   "check FILE",
 		Short: "Check the settings of a server before you deploy them",
 		Long: "Check FILE and the GROVE_ variables for unknown keys, bad values and contradictions. Without --local, the files that\n" +
-			"they name need not exist. To check the contents of certificates and users, run 'grove doctor --config' on the server's machine.\n\n" +
+			"they name need not exist.\n\n" +
+			"With --local, the command fails if the server would not start on this machine. Run it as the server's user. It reads the\n" +
+			"files and runs data.key_command as the server does. It also compares node.id, the keys and cluster.members with the data\n" +
+			"directory. It changes nothing, and the member can keep running. So it does not find a port that is in use, or damaged data.\n\n" +
 			"Give a variable the value " + config.UnknownValue + " if you lack its real value. The command then ignores contradictions in that section.",
 		Args: cli.RangeArgs(1, 1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
 				return errors.New("the name of the file is empty")
 			}
@@ -32,12 +35,14 @@ func configCheckCommand(out *cli.Output) *cobra.Command {
 				return errors.New("--assume needs --local")
 			}
 			var lacksTLS error
+			var unread []string
 			unknown, err := config.Verify(args[0], os.Environ(), func(c config.Config) error {
-				lacksTLS = c.CheckClientTLS()
-				if err := server.CheckFrontends(c); err != nil || !local {
-					return err
+				if local {
+					unread = c.Unread(assumed)
+					return server.Check(cmd.Context(), c, assumed)
 				}
-				return c.CheckMachine(assumed)
+				lacksTLS = c.CheckClientTLS()
+				return server.CheckValues(cmd.Context(), c)
 			})
 			if err != nil {
 				return cli.Fail(err)
@@ -45,6 +50,7 @@ func configCheckCommand(out *cli.Output) *cobra.Command {
 			if lacksTLS != nil && !slices.Contains(unknown, "tls.certificate") && !slices.Contains(unknown, "tls.key") {
 				fmt.Fprintf(out.Stderr, "warning: %v; the server will not start unless flags set them\n", lacksTLS)
 			}
+			unknown = append(unknown, unread...)
 			if out.JSON {
 				return cli.Fail(out.PrintJSON(map[string]any{"valid": true, "unchecked": append([]string{}, unknown...)}))
 			}
@@ -56,7 +62,7 @@ func configCheckCommand(out *cli.Output) *cobra.Command {
 			return cli.Fail(err)
 		},
 	}
-	cmd.Flags().BoolVar(&local, "local", false, "also check that this machine has the files, programs and IP addresses of the settings")
-	cmd.Flags().StringArrayVar(&assumed, "assume", nil, "with --local, assume that this `PATH` and everything below it exists; repeatable")
+	cmd.Flags().BoolVar(&local, "local", false, "check that the server would start on this machine")
+	cmd.Flags().StringArrayVar(&assumed, "assume", nil, "with --local, assume that this `PATH` and everything below it exists, and do not read it or run data.key_command; repeatable")
 	return cmd
 }

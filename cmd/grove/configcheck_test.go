@@ -35,7 +35,7 @@ func TestSettingsAreCheckedWithoutTheirFiles(t *testing.T) {
 		if err := os.WriteFile(file, []byte(test.settings), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := config.Verify(file, strings.Fields(test.variable), server.CheckFrontends)
+		_, err := config.Verify(file, strings.Fields(test.variable), func(c config.Config) error { return server.CheckValues(t.Context(), c) })
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s %s: got %v, want %q", test.settings, test.variable, err, test.want)
 		}

@@ -17,7 +17,7 @@ import (
 // CheckMachine returns an error if this machine lacks a file, a program or an IP address that the settings name.
 // It assumes that the paths in assumed exist, with everything below them.
 func (c *Config) CheckMachine(assumed []string) error {
-	return cmp.Or(c.checkFiles(assumed), c.checkDataDir(assumed), c.checkAuditLog(assumed), c.checkPrograms(assumed), c.checkHosts())
+	return cmp.Or(c.checkFiles(assumed), c.checkDirectories(assumed), c.checkAuditLog(assumed), c.checkPrograms(assumed), c.checkHosts())
 }
 
 func (c *Config) checkFiles(assumed []string) error {
@@ -32,14 +32,16 @@ func (c *Config) checkFiles(assumed []string) error {
 	return nil
 }
 
-// checkAuditLog returns an error if this user cannot append to the audit log, or create it. Its directory must exist.
+// checkAuditLog returns an error if this user cannot append to the audit log, or create it. Its directory must exist,
+// unless the server creates it as the data directory.
 func (c *Config) checkAuditLog(assumed []string) error {
 	if c.Log.Audit == "" || isWithin(c.Log.Audit, assumed) {
 		return nil
 	}
 	info, err := os.Stat(c.Log.Audit)
 	if err != nil {
-		if err := checkWritable(filepath.Dir(c.Log.Audit)); err != nil {
+		dir := filepath.Dir(c.Log.Audit)
+		if err := checkWritable(dir); err != nil && !(errors.Is(err, fs.ErrNotExist) && isWithin(c.DataDir, []string{dir})) {
 			return fmt.Errorf("log.audit: cannot create %s: %w", c.Log.Audit, err)
 		}
 		return nil
@@ -54,24 +56,38 @@ func (c *Config) checkAuditLog(assumed []string) error {
 	return file.Close()
 }
 
-// checkDataDir returns an error if this user cannot write to the data directory, or create it with its parents.
-func (c *Config) checkDataDir(assumed []string) error {
-	if isWithin(c.DataDir, assumed) {
+func (c *Config) checkDirectories(assumed []string) error {
+	if err := checkDirectory(c.DataDir, assumed); err != nil {
+		return fmt.Errorf("data.dir: %w", err)
+	}
+	if !c.NATS.Embedded() || !c.NATS.JetStream || c.NATS.StoreDir == "" {
 		return nil
 	}
-	if _, err := os.Stat(c.DataDir); err == nil {
-		if err := checkWritable(c.DataDir); err != nil {
-			return fmt.Errorf("data.dir: cannot write to %s: %w", c.DataDir, err)
+	if err := checkDirectory(c.NATS.StoreDir, assumed); err != nil {
+		return fmt.Errorf("nats.store_dir: %w", err)
+	}
+	return nil
+}
+
+// checkDirectory returns an error if this user cannot write to a directory, or create it with its parents.
+func checkDirectory(path string, assumed []string) error {
+	if isWithin(path, assumed) {
+		return nil
+	}
+	if _, err := os.Stat(path); err == nil {
+		if err := checkWritable(path); err != nil {
+			return fmt.Errorf("cannot write to %s: %w", path, err)
 		}
 		return nil
 	}
-	for dir := c.DataDir; ; dir = filepath.Dir(dir) {
+	for dir := path; ; dir = filepath.Dir(dir) {
 		err := checkWritable(dir)
 		if err == nil {
 			return nil
 		}
-		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
-			return fmt.Errorf("data.dir: cannot create %s: %w", c.DataDir, err)
+		_, linkErr := os.Lstat(dir) // nil for a link that leads nowhere
+		if !errors.Is(err, fs.ErrNotExist) || linkErr == nil || dir == filepath.Dir(dir) {
+			return fmt.Errorf("cannot create %s: %w", path, err)
 		}
 	}
 }
@@ -114,30 +130,36 @@ func findProgram(command string, assumed []string) error {
 	return err
 }
 
-// checkHosts opens a free port at each host, because a running server may have the port of the setting. It omits a host name
-// that begins with node.id: in Kubernetes, that is the member's pod, and the check runs in another pod.
+// checkHosts opens a free port at each host, because a running server may have the port of the setting. In Kubernetes it
+// omits a host name that begins with node.id: that is the member's pod, and the check runs in another pod.
 func (c *Config) checkHosts() error {
-	for _, l := range c.listeners() {
+	all := c.listeners()
+	for i, l := range all {
 		host, port, err := net.SplitHostPort(l.address)
-		if label, _, _ := strings.Cut(host, "."); err != nil || label == c.NodeID { // a listener that is off has no host
+		if label, _, _ := strings.Cut(host, "."); err != nil || label == c.NodeID && c.Kubernetes.Service != "" { // a listener that is off has no host
 			continue
 		}
-		if err := tryListen(net.JoinHostPort(host, "0")); err != nil {
+		ip, err := tryListen(net.JoinHostPort(host, "0"))
+		if err != nil {
 			return fmt.Errorf("%s: %s is not an address of this machine: %w", l.key, host, err)
 		}
-		if number, _ := strconv.Atoi(port); number < 1024 && errors.Is(tryListen(l.address), fs.ErrPermission) {
-			return fmt.Errorf("%s: this user may not open port %s: choose a port from 1024", l.key, port)
+		if number, _ := strconv.Atoi(port); number < 1024 {
+			if _, err := tryListen(l.address); errors.Is(err, fs.ErrPermission) {
+				return fmt.Errorf("%s: this user may not open port %s: choose a port from 1024", l.key, port)
+			}
 		}
+		all[i].address = net.JoinHostPort(ip, port)
 	}
-	return nil
+	return portConflict(all)
 }
 
-func tryListen(address string) error {
+// tryListen opens and closes a port, and returns its IP address.
+func tryListen(address string) (ip string, err error) {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
-		return err
+		return "", err
 	}
-	return l.Close()
+	return l.Addr().(*net.TCPAddr).IP.String(), l.Close()
 }
 
 // isWithin reports whether a path is one of the roots, or below a root.

@@ -41,7 +41,11 @@ func TestMachineLacksWhatTheSettingsName(t *testing.T) {
 		{"frontends: [{name: a, command: $CONFIG_DIR/volume/a}]", ""},
 		{"frontends: [{name: a, command: $CONFIG_DIR/a}]", "frontends: a"},
 		{"listen: {zookeeper: '203.0.113.7:2181'}", "listen.zookeeper: 203.0.113.7 is not an address"},
-		{"listen: {zookeeper: 'n1.invalid:2181'}", ""},
+		{"listen: {zookeeper: 'n1.invalid:2181'}", "listen.zookeeper: n1.invalid is not an address"},
+		{"{node.id: g-0, listen.zookeeper: 'g-0.invalid:2181', kubernetes: {service: g, api: 'https://api', account: a}}", ""},
+		{"listen: {zookeeper: 'localhost:9180'}", "needs the same port as listen.admin"},
+		{"{data.dir: $CONFIG_DIR/new/data, log.audit: $CONFIG_DIR/new/data/audit.log}", ""},
+		{"nats: {store_dir: $CONFIG_DIR/koanf.yaml/nats}", "nats.store_dir"},
 	} {
 		if err := os.WriteFile(file, []byte(test.settings), 0o600); err != nil {
 			t.Fatal(err)

@@ -26,8 +26,7 @@ func (c *Config) listeners() []listener {
 }
 
 // portConflict returns an error if two settings need the same port. A server that starts learns this from the kernel.
-func (c *Config) portConflict() error {
-	all := c.listeners()
+func portConflict(all []listener) error {
 	for i, l := range all {
 		for _, earlier := range all[:i] {
 			if shareAPort(l.address, earlier.address) {

@@ -38,7 +38,7 @@ func Verify(file string, environ []string, check func(Config) error) (unknown []
 	}
 	c, err := l.config()
 	if err == nil {
-		if err = cmp.Or(check(c), c.portConflict(), c.checkKerberos()); err == nil {
+		if err = cmp.Or(portConflict(c.listeners()), check(c), c.checkKerberos()); err == nil {
 			return unknown, nil
 		}
 		err = fmt.Errorf("configuration: %s", parse.OneLine(err))

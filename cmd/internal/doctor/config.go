@@ -2,43 +2,33 @@ package doctor
 
 import (
 	"cmp"
-	"encoding/json"
 	"os"
 	"time"
 
-	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/access/identity"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/data/foreign"
 	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
-// CheckConfig loads and checks a configuration file as a server on this machine would.
-func CheckConfig(found *Findings, file string) {
+// CheckConfig loads and checks a configuration file. wouldStart returns the error of a server on this machine.
+func CheckConfig(found *Findings, file string, wouldStart func(config.Config) error) {
 	cfg, err := config.Load(config.Sources{File: file, Environ: os.Environ()})
 	if err != nil {
 		found.fail("settings", "grove manual configuration", "%w", err)
 		return
 	}
-	if err := foreign.Check(cfg.DataDir); err != nil {
-		found.fail("settings", "grove manual migration", "data.dir: %w", err)
-	}
-	lacksTLS := cfg.CheckClientTLS()
-	if lacksTLS != nil {
-		found.warn("settings", "set them in the file, or pass them to the server as flags", "%w", lacksTLS)
+	if err := wouldStart(cfg); err != nil {
+		found.fail("settings", "grove manual configuration", "%w", err)
 	}
 	checkIneffective(found, &cfg)
 	checkKeys(found, &cfg)
-	checkProviderFiles(found, cfg.Providers)
 	checkEtcd(found, &cfg.Etcd, cfg.RequireLogin)
-	checkNATSUsers(found, &cfg.NATS, cfg.RequireLogin)
-	checkExternalNATS(found, &cfg.NATS)
 	checkLogins(found, []Probe{{ID: "the server", Vitals: Vitals{Logins: ExamineLogins(&cfg)}}})
 	for _, f := range CertificateFiles(&cfg) {
 		switch {
 		case f.Key == "":
 			checkAuthorities(found, f.Setting, f.File, time.Now())
-		case f.Setting == "tls.certificate" && lacksTLS != nil: // a flag may name the key
+		case f.Setting == "tls.certificate" && cfg.CheckClientTLS() != nil: // wouldStart has named the missing key
 		default:
 			checkCertificate(found, f.Setting, f.File, f.Key, time.Now())
 		}
@@ -71,17 +61,8 @@ func checkIneffective(found *Findings, c *config.Config) {
 			found.warn("settings", "grove manual access", "auth.super: %w", err)
 		}
 	}
-	if _, err := c.KerberosKeys(); err != nil {
-		found.fail("settings", "correct the key, or export the keytab again", "%w", err)
-	}
-	if _, err := c.ReadFirstAdmin(); err != nil {
-		found.fail("settings", "copy the file again", "%w", err)
-	}
 	users, err := c.SASL.AllUsers()
-	switch {
-	case err != nil:
-		found.fail("settings", "correct the file", "%w", err)
-	case c.SASL.UsersFile != "" && len(users) == len(c.SASL.Users) && c.FirstAdmin == "": // 'grove init' begins with none
+	if err == nil && c.SASL.UsersFile != "" && len(users) == len(c.SASL.Users) && c.FirstAdmin == "" { // 'grove init' begins with none
 		found.warn("settings", "add lines NAME:PASSWORD", "sasl.users_file: %s has no users", c.SASL.UsersFile)
 	}
 }
@@ -98,41 +79,6 @@ func checkEtcd(found *Findings, c *config.Etcd, requireLogin bool) {
 	if c.Exposed() && !requireLogin {
 		warnOfExposedEtcd(found, "")
 	}
-	if _, err := c.AllClients(); err != nil && c.Listen != "" {
-		found.fail("settings", "correct the file", "%w", err)
-	}
-}
-
-// checkExternalNATS checks the settings for an external NATS server as the publisher would.
-func checkExternalNATS(found *Findings, c *config.NATS) {
-	if !c.Enabled || c.URL == "" {
-		return
-	}
-	settings, _ := json.Marshal(map[string]any{ // never fails
-		"url": c.URL, "users": c.Users, "users_file": c.UsersFile, "advertise": c.Advertise, "replicas": c.Replicas,
-		"credentials": c.Credentials, "secret": c.Secret, "token": c.Token, "tls_ca": c.TLSCA, "tls_cert": c.TLSCert, "tls_key": c.TLSKey,
-	})
-	if err := nats.New().Configure(settings); err != nil {
-		found.fail("settings", "grove manual nats-external", "nats.%w", err)
-	}
-}
-
-// checkNATSUsers reads the users of the embedded NATS server as the server would.
-func checkNATSUsers(found *Findings, c *config.NATS, requireLogin bool) {
-	if !c.Embedded() {
-		return
-	}
-	if err := readNATSUsers(c.Users, c.UsersFile, requireLogin); err != nil {
-		found.fail("settings", "correct the file", "nats: %w", err)
-	}
-}
-
-// readNATSUsers returns the error that the embedded NATS server would have with these users.
-func readNATSUsers(users []string, file string, requireLogin bool) error {
-	settings, _ := json.Marshal(map[string]any{ // never fails
-		"jetstream": false, "users": users, "users_file": file, "require_login": requireLogin,
-	})
-	return nats.New().Configure(settings)
 }
 
 // checkCertificate loads a certificate of the server and checks how long its chain remains valid.

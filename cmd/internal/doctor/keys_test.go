@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 )
 
@@ -31,7 +32,7 @@ func TestDoctorChecksTheKeyFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		var found Findings
-		if CheckConfig(&found, "settings"); !strings.Contains(fmt.Sprint(found), want) {
+		if CheckConfig(&found, "settings", func(config.Config) error { return nil }); !strings.Contains(fmt.Sprint(found), want) {
 			t.Errorf("%s: %v", file, found)
 		}
 	}

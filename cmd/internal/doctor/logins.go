@@ -2,9 +2,11 @@ package doctor
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
@@ -73,6 +75,14 @@ func isOpenNATS(c *config.NATS) bool {
 	}
 	// Only no_auth_user makes a valid file invalid when a login is required.
 	return readNATSUsers(c.Users, c.UsersFile, true) != nil && readNATSUsers(c.Users, c.UsersFile, false) == nil
+}
+
+// readNATSUsers returns the error that the embedded NATS server would have with these users.
+func readNATSUsers(users []string, file string, requireLogin bool) error {
+	settings, _ := json.Marshal(map[string]any{ // never fails
+		"jetstream": false, "users": users, "users_file": file, "require_login": requireLogin,
+	})
+	return nats.New().Configure(settings)
 }
 
 // isOpenFrontend reports whether a frontend can serve a client without a login. For required, see Logins.Required.

@@ -4,6 +4,8 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
 func TestDoctorNamesThePortsWithoutALogin(t *testing.T) {
@@ -41,7 +43,7 @@ func TestDoctorNamesThePortsWithoutALogin(t *testing.T) {
 	} {
 		write("settings", "{"+test.settings+"}")
 		var found Findings
-		CheckConfig(&found, "settings")
+		CheckConfig(&found, "settings", func(config.Config) error { return nil })
 		expect(t, slices.DeleteFunc(found, func(f Finding) bool { return f.Check != "logins" }), test.want)
 	}
 }

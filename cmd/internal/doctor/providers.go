@@ -1,10 +1,5 @@
 package doctor
 
-import (
-	"github.com/grove-coordination/grove/cmd/internal/access/openid"
-	"github.com/grove-coordination/grove/cmd/internal/config"
-)
-
 // checkProviders reports the OpenID Connect providers whose keys a member cannot get. It serves all other clients,
 // so that is only a warning.
 func checkProviders(found *Findings, p *Probe) {
@@ -26,12 +21,5 @@ func confirmProviders(found *Findings, probes []Probe) {
 		if len(probes[i].Providers) > 0 {
 			found.okIfNone("oidc", "no OpenID Connect provider fails")
 		}
-	}
-}
-
-// checkProviderFiles reads the files that oidc.providers names.
-func checkProviderFiles(found *Findings, providers []config.Provider) {
-	if _, err := openid.Read(providers); err != nil {
-		found.fail("settings", "correct the file", "%w", err)
 	}
 }

@@ -86,10 +86,9 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 		return nil, fmt.Errorf("data.dir: %w", err)
 	}
 
-	conf := coreConfig(cfg, opts.ports, b.log)
+	conf := coreConfig(ctx, cfg, opts.ports, b.log)
 	conf.FirstAdmin, conf.VotersFile = opts.firstAdmin, opts.votersFile
 	conf.GiveUp = ctx.Done()
-	conf.Pods = kubernetes.StatefulSet(ctx, cfg)
 	conf.Frontends = opts.plugins.handle
 	conf.Now = opts.now
 	conf.Vitals = opts.vitals
@@ -132,7 +131,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 }
 
 // coreConfig translates the settings that the core takes as they are.
-func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Config {
+func coreConfig(ctx context.Context, cfg *config.Config, ports *listeners, log *slog.Logger) core.Config {
 	members := make([]cluster.Member, len(cfg.Members))
 	for i, m := range cfg.Members {
 		members[i] = cluster.Member{ID: m.ID, Addr: m.Addr}
@@ -146,6 +145,7 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		PeerListener: ports.peer,
 		Members:      members,
 		Join:         cfg.Cluster.Join,
+		Pods:         kubernetes.StatefulSet(ctx, cfg),
 		Observer:     cfg.Cluster.Observer,
 		Clients:      cfg.Cluster.Clients,
 		Serves:       ports.clientAddress(),

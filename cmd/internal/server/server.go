@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -14,7 +13,6 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/access/openid"
 	"github.com/grove-coordination/grove/cmd/internal/access/recovery"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/data/foreign"
 	"github.com/grove-coordination/grove/cmd/internal/server/admission"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
@@ -70,9 +68,6 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if opts.OwnsProcess {
 		captureLibraries(log)
 	}
-	if err := foreign.Check(cfg.DataDir); err != nil {
-		return fmt.Errorf("data.dir: %w", err)
-	}
 	warnAboutNames(&cfg, log)
 	if opts.Reload == nil {
 		opts.Reload = func() (config.Config, error) { return cfg, nil }
@@ -83,24 +78,11 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	} else if socket != nil {
 		defer socket.Close()
 	}
-	first, err := credentials.Read(&cfg, log)
+	in, err := readInputs(ctx, &cfg, nil, log)
 	if err != nil {
 		return err
 	}
-	firstProviders, err := openid.Read(cfg.Providers)
-	if err != nil {
-		return err
-	}
-	providers := openid.New(firstProviders, log)
-	firstAdmin, err := cfg.ReadFirstAdmin()
-	if err != nil {
-		return err
-	}
-	keys, err := loadKeys(ctx, &cfg)
-	if err != nil {
-		return err
-	}
-	known := credentials.NewStore(first)
+	known, providers, keys := credentials.NewStore(in.credentials), openid.New(in.providers, log), in.keys
 	guard := newLoginGuard(known, log)
 
 	// The ports come first: if one is in use, the server exits before it changes anything on disk.
@@ -132,7 +114,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	backend, err := openBackend(ctx, &cfg, backendOptions{
 		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control, credentials: known,
 		vitals: checkup.reporter.Encode, keys: keys, damagedModules: &checkup.modules, logins: guard, providers: providers,
-		firstAdmin: firstAdmin, now: opts.Now, votersFile: opts.VotersFile,
+		firstAdmin: in.firstAdmin, now: opts.Now, votersFile: opts.VotersFile,
 	})
 	if err != nil {
 		return err

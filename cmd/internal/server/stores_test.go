@@ -77,7 +77,7 @@ func TestNoCompiledModulesWithAKey(t *testing.T) {
 	if err := Run(ctx, cfg, Options{Out: stopWhenServing, Log: io.Discard}); err != nil || isCached() {
 		t.Fatalf("%v; the cache exists: %v", err, isCached())
 	}
-	if compile(must(loadKeys(t.Context(), &cfg))); isCached() {
+	if compile(must(cfg.Keys.Load(t.Context()))); isCached() {
 		t.Error("with a key there is a cache")
 	}
 }

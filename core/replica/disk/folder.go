@@ -46,14 +46,19 @@ var ErrNoLog = errors.New("the folder holds no log of a node")
 func OpenFolder(dir string) (*Folder, error) { return OpenEncryptedFolder(dir, nil) }
 
 // OpenEncryptedFolder is OpenFolder for a folder that may be encrypted. The cipher may be nil.
-func OpenEncryptedFolder(dir string, cipher Cipher) (_ *Folder, err error) {
+func OpenEncryptedFolder(dir string, cipher Cipher) (*Folder, error) {
 	if err := refuseUnfinished(dir); err != nil {
 		return nil, err
 	}
-	f := new(Folder)
-	if f.meta, err = loadMeta(logDir(dir), nil); err != nil {
+	meta, err := loadMeta(logDir(dir), nil)
+	if err != nil {
 		return nil, err
 	}
+	return openFolder(dir, meta, cipher)
+}
+
+func openFolder(dir string, meta *metaFiles, cipher Cipher) (_ *Folder, err error) {
+	f := &Folder{meta: meta}
 	if f.meta.content.Load().Tx == 0 {
 		if id, _ := readMarker(dir); id != 0 {
 			return nil, metaStoreDamaged(filepath.Join(logDir(dir), metadb.FileName), "it is missing")

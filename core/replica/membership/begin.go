@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/sdk/shared/sleep"
 )
@@ -178,6 +179,20 @@ func (n *Node) CheckConfiguration(inLog []cluster.Member) error {
 		return err
 	}
 	return n.addresses.planAddresses(inLog, []cluster.ID{n.Cluster(), restoredFrom})
+}
+
+// CheckFolder returns the error that CheckConfiguration would return for a folder. It returns nil if it cannot read the
+// member list, because a running node may be writing to the folder.
+func CheckFolder(folder *disk.Folder, configured []cluster.Member, joined bool) error {
+	known, err := folder.KnownLists()
+	if err != nil || checkConfiguration(configured, nil, joined, known...) == nil { // saves reading the log
+		return nil
+	}
+	inLog, _ := folder.Members()
+	if len(inLog) == 0 {
+		return nil
+	}
+	return checkConfiguration(configured, inLog, joined, known...)
 }
 
 func checkConfiguration(configured, inLog []cluster.Member, joined bool, knownLists ...cluster.ID) error {

@@ -8,7 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/server"
 )
 
 // 'grove doctor' has these exit statuses besides those of all commands.
@@ -20,7 +22,7 @@ const (
 var exitStatuses = map[string]int{doctor.OK: cli.ExitOK, doctor.Warning: exitWarning, doctor.Problem: exitProblem}
 
 func doctorCommand(env *cli.Env) *cobra.Command {
-	var config, data string
+	var file, data string
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Diagnose a running cluster, a configuration file, or the data directory of a stopped member", Args: cli.RangeArgs(0, 0),
 		Long: "Check the cluster of the server at --server, and print a line for each check: what is wrong, and a command that shows more\n" +
@@ -30,8 +32,8 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var found doctor.Findings
 			switch {
-			case config != "":
-				doctor.CheckConfig(&found, config)
+			case file != "":
+				doctor.CheckConfig(&found, file, func(c config.Config) error { return server.Check(cmd.Context(), c, nil) })
 			case data == "":
 				if _, _, err := checkCluster(cmd.Context(), env, &found); err != nil {
 					if len(found) > 0 { // the command's own certificate may be the cause
@@ -41,7 +43,7 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 				}
 			}
 			if data != "" {
-				doctor.CheckFolder(&found, data, config)
+				doctor.CheckFolder(&found, data, file)
 			}
 			if err := printFindings(env.Out, found); err != nil {
 				return cli.Fail(err)
@@ -52,7 +54,7 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&config, "config", "", "check this `FILE` with the settings of a server, as 'grove serve --config' reads it")
+	cmd.Flags().StringVar(&file, "config", "", "check this `FILE` with the settings of a server, as 'grove serve --config' reads it")
 	cmd.Flags().StringVar(&data, "data", "", "check this data `DIR` of a stopped server")
 	return cmd
 }

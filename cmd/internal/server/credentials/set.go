@@ -29,32 +29,41 @@ type Set struct {
 }
 
 // Read reads all files that cfg names for logins and TLS. Its error names the key at fault.
-func Read(cfg *config.Config, log *slog.Logger) (_ *Set, err error) {
+func Read(cfg *config.Config, log *slog.Logger) (*Set, error) { return ReadExcept(cfg, nil, log) }
+
+// ReadExcept is Read for a check. It leaves out the parts that need an unread file, so no server may use the result.
+func ReadExcept(cfg *config.Config, unread config.Unread, log *slog.Logger) (_ *Set, err error) {
 	s := &Set{digest: cfg.Digest, sasl: cfg.SASL}
-	if s.Users, err = cfg.SASL.AllUsers(); err != nil {
-		return nil, err
+	if !unread.Has("sasl.users_file") {
+		if s.Users, err = cfg.SASL.AllUsers(); err != nil {
+			return nil, err
+		}
 	}
 	s.passwords = make(map[string]string, len(s.Users))
 	for _, u := range s.Users {
 		s.passwords[u.Name] = u.Password
 	}
 	s.super = cfg.Superusers(s.Users)
-	s.listed, err = readListed(cfg)
-	if err != nil {
-		return nil, err
+	if !unread.Has("etcd.clients_file") {
+		if s.listed, err = readListed(cfg); err != nil {
+			return nil, err
+		}
 	}
-	if s.Kerberos, err = cfg.KerberosKeys(); err != nil {
-		return nil, err
+	if !unread.Has("kerberos.") {
+		if s.Kerberos, err = cfg.KerberosKeys(); err != nil {
+			return nil, err
+		}
 	}
 	if err := cfg.CheckClientTLS(); err != nil {
 		return nil, err
 	}
-	if cfg.Listen.ZooKeeperTLS != "" || cfg.Listen.HTTPTLS != "" || cfg.TLS.AdminClientAuth() != "" {
+	hasTLS := cfg.Listen.ZooKeeperTLS != "" || cfg.Listen.HTTPTLS != "" || cfg.TLS.AdminClientAuth() != ""
+	if hasTLS && !unread.Has("tls.certificate", "tls.key", "tls.client_ca") {
 		if s.clients, err = readClientTLS(cfg.TLS, log); err != nil {
 			return nil, err
 		}
 	}
-	if cfg.TLS.PeerCertificate != "" {
+	if cfg.TLS.PeerCertificate != "" && !unread.Has("tls.peer_") {
 		if s.peers, err = readPeerTLS(cfg.TLS, log); err != nil {
 			return nil, err
 		}
