@@ -12,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/core/keys"
 	"github.com/grove-coordination/grove/core/keys/keywait"
 	"github.com/grove-coordination/grove/core/keys/revisions"
+	"github.com/grove-coordination/grove/core/state/deletedkeys"
 	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/core/state/store"
 	"github.com/grove-coordination/grove/core/state/tree"
@@ -264,7 +265,14 @@ func (n *Node) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyRoot
 	if err != nil {
 		return none, err
 	}
-	return get.read(ctx)
+	result, err := get.read(ctx)
+	if err == nil && request.Query.Revision > 0 {
+		err = get.checkUnknownDeletions(ctx)
+	}
+	if err != nil {
+		return none, err
+	}
+	return result, nil
 }
 
 // keyGet is one call of GetKeys.
@@ -349,9 +357,26 @@ func (g *keyGet) shows(s *fsm.State, key string) bool {
 	if g.onlySpaces && s.Accounts.SpaceOf(g.root.Path(key)) == nil {
 		return false
 	}
-	return fsm.ShowsKey(s, g.login.who, g.root.Path(key), true) && (g.Query.Revision <= 0 ||
-		accounts.Listed(nil).IgnoresACLs(s.Accounts, g.login.who, g.root) ||
-		s.DeletedKeysShow(g.login.who, g.root, sdk.KeySpan{Start: key}, g.Query.Revision))
+	return fsm.ShowsKey(s, g.login.who, g.root.Path(key), true) && (g.Query.Revision <= 0 || g.ignoresACLs(s) ||
+		!s.CheckDeletedKeys(g.login.who, g.root, sdk.KeySpan{Start: key}, g.Query.Revision).Refused)
+}
+
+// ignoresACLs reports whether roles alone decide what the client reads. The caller holds the state.
+func (g *keyGet) ignoresACLs(s *fsm.State) bool {
+	return sdk.IsSuper(g.login.who) || accounts.Listed(nil).IgnoresACLs(s.Accounts, g.login.who, g.root)
+}
+
+// checkUnknownDeletions returns the error of revisions.Archive.CheckUndeleted for the keys that the call has read.
+func (g *keyGet) checkUnknownDeletions(ctx context.Context) error {
+	var needed []revisions.Undeleted
+	g.reader.store.View(func(s *fsm.State) {
+		for _, part := range g.parts {
+			if until := s.CheckDeletedKeys(g.login.who, g.root, part, g.Query.Revision).UnknownUntil; until > 0 && !g.ignoresACLs(s) {
+				needed = append(needed, revisions.Undeleted{Span: part, After: g.Query.Revision, Until: until})
+			}
+		}
+	})
+	return g.reader.revisions.CheckUndeleted(ctx, g.root, needed)
 }
 
 func (g *keyGet) read(ctx context.Context) (sdk.KeyStepResult, error) {
@@ -388,22 +413,23 @@ func (n *Node) CheckKeys(ctx context.Context, root sdk.KeyRoot, who []sdk.Identi
 	if err := n.mayAnswer(ctx, needData); err != nil {
 		return err
 	}
-	check := keyCheck{store: n.store, root: root, who: n.logins.complete(who), listed: n.cfg.ListedFor}
+	check := keyCheck{store: n.store, revisions: n.revisions, root: root, who: n.logins.complete(who), listed: n.cfg.ListedFor}
 	if len(check.who) == 0 && len(who) > 0 {
 		return sdk.ErrRevoked
 	}
-	return check.run(reads)
+	return check.run(ctx, reads)
 }
 
 // keyCheck is one call of CheckKeys. It holds the state for smallRead keys at a time.
 type keyCheck struct {
-	store  *store.Store
-	root   sdk.KeyRoot
-	who    []sdk.Identity
-	listed accounts.Listed
+	store     *store.Store
+	revisions *revisions.Archive
+	root      sdk.KeyRoot
+	who       []sdk.Identity
+	listed    accounts.Listed
 }
 
-func (c keyCheck) run(reads []sdk.KeyRead) error {
+func (c keyCheck) run(ctx context.Context, reads []sdk.KeyRead) error {
 	if sdk.IsSuper(c.who) {
 		return nil
 	}
@@ -422,12 +448,31 @@ func (c keyCheck) run(reads []sdk.KeyRead) error {
 			return sdk.CodeNoAuth
 		}
 	}
-	for part := range slices.Chunk(reads, smallRead) { // afterwards, so that it finds the keys that were deleted meanwhile
+	for part := range slices.Chunk(reads, smallRead) {
 		if !store.Get(c.store, func(s *fsm.State) bool { return c.showsNodes(s, part) }) {
 			return sdk.CodeNoAuth
 		}
 	}
-	return nil
+	return c.checkDeleted(ctx, reads) // last, so that it finds the keys that were deleted meanwhile
+}
+
+// checkDeleted refuses unless the client could read the keys that were deleted after the revision of each read.
+func (c keyCheck) checkDeleted(ctx context.Context, reads []sdk.KeyRead) error {
+	var needed []revisions.Undeleted
+	for _, read := range reads {
+		if read.Revision <= 0 {
+			continue
+		}
+		var verdict deletedkeys.Verdict
+		c.store.View(func(s *fsm.State) { verdict = s.CheckDeletedKeys(c.who, c.root, read.Span, read.Revision) })
+		if verdict.Refused {
+			return sdk.CodeNoAuth
+		}
+		if verdict.UnknownUntil > 0 {
+			needed = append(needed, revisions.Undeleted{Span: read.Span, After: read.Revision, Until: verdict.UnknownUntil})
+		}
+	}
+	return c.revisions.CheckUndeleted(ctx, c.root, needed)
 }
 
 // checkRevisions refuses the revisions of removed spaces.
@@ -474,8 +519,7 @@ func (c keyCheck) checkRoles(reads []sdk.KeyRead) (err error) {
 	return err
 }
 
-// showsNodes reports whether the client may read the node of each single key, the node above each other span, and the
-// keys that were deleted after each revision.
+// showsNodes reports whether the client may read the node of each single key, and the node above each other span.
 func (c keyCheck) showsNodes(s *fsm.State, reads []sdk.KeyRead) bool {
 	for _, read := range reads {
 		path, isKey := "", read.Span.Single() && read.Span.Start != ""
@@ -484,8 +528,7 @@ func (c keyCheck) showsNodes(s *fsm.State, reads []sdk.KeyRead) bool {
 		} else {
 			path = c.root.Parent(read.Span.Prefix())
 		}
-		if !s.ACLsShow(c.who, path, isKey && read.Revision > 0) ||
-			read.Revision > 0 && (isKey || !read.CountOnly) && !s.DeletedKeysShow(c.who, c.root, read.Span, read.Revision) {
+		if !s.ACLsShow(c.who, path, isKey && read.Revision > 0) {
 			return false
 		}
 		hides := func(bound string) bool { // otherwise counts would tell the names beside a bound

@@ -150,6 +150,8 @@ const (
 	Declarations Feature = 9 // every member gives a module what it declares, so its rule can leave out reads and kinds
 
 	Notes Feature = 9 // a write can have a message and a marker, which the history and the change log keep
+
+	DeletedKeys Feature = 9 // the snapshot has the ACLs of deleted keys
 )
 
 // Has reports whether a cluster at this level uses a feature.

@@ -31,14 +31,13 @@ type Closings struct {
 }
 
 type closing struct {
-	zxid     int64
-	acl      []sdk.ACL // nil: unknown
-	revision int64     // only of a deleted key
+	zxid int64
+	acl  []sdk.ACL // nil: unknown
 }
 
 type queuedClosing struct {
-	zxid, cost, revision int64
-	path                 string
+	zxid, cost int64
+	path       string
 }
 
 // add records the newest closing. While the index is too large, it forgets the oldest, but none after floor.
@@ -56,7 +55,7 @@ func (x *Closings) add(path string, newest closing, floor int64) {
 	if len(newest.acl) > 0 && &newest.acl[0] != x.lastACL { // the tree shares equal ACLs
 		cost, x.lastACL = cost+tree.ACLBytes(newest.acl), &newest.acl[0]
 	}
-	x.byPath[path], x.queue = append(list, newest), append(x.queue, queuedClosing{newest.zxid, cost, newest.revision, path})
+	x.byPath[path], x.queue = append(list, newest), append(x.queue, queuedClosing{newest.zxid, cost, path})
 	x.last, x.bytes = newest.zxid, x.bytes+cost
 	x.trim(floor)
 }
@@ -131,8 +130,6 @@ type closingLog struct {
 	earlier  *Closings // up to until; it never changes
 	until    int64
 	complete bool // earlier has the closings of the files, and not only those of the window
-
-	deletedKeys Closings // see noteDeletedKey
 }
 
 // resetClosings indexes the closings of a new feed.
@@ -142,11 +139,6 @@ func (s *State) resetClosings() {
 	for after, some := s.Feed.Floor(), make([]sdk.Transaction, 256); after < s.Feed.Last(); {
 		count := s.Feed.Continue(after, some)
 		s.closings.earlier.AddFrom(some[:count], unknown, s.Feed.Last(), s.Feed.Floor())
-		for _, t := range some[:count] {
-			for i := range t.Changes {
-				s.noteDeletedKey(&t.Changes[i], t.Zxid, nil, s.Feed.Floor())
-			}
-		}
 		after = some[count-1].Zxid
 	}
 }

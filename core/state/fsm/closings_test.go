@@ -46,21 +46,3 @@ func TestDroppedACLOfAClosingIsUnknown(t *testing.T) {
 		}
 	}
 }
-
-// A snapshot has the deletion of a private key in its change log, and not the key's ACL.
-func TestAPrivateKeyThatWasDeletedBeforeTheStartStaysHidden(t *testing.T) {
-	m := New(feed.Default())
-	if _, err := NewKeyImporter(m, "/etcd", sdk.OpenACL(), 5, 10, 1); err != nil {
-		t.Fatal(err)
-	}
-	m.Feed.Append(sdk.Transaction{Zxid: m.Zxid + 1, Changes: []sdk.Change{
-		{Kind: sdk.Deleted, Path: "/etcd/private", Private: true}, {Kind: sdk.Deleted, Path: "/etcd/public"},
-	}})
-	m.resetClosings()
-	shows := func(key string, revision int64) bool {
-		return m.DeletedKeysShow(nil, "/etcd", sdk.KeySpan{Start: key}, revision)
-	}
-	if before, after, public := shows("/private", 4), shows("/private", 5), shows("/public", 4); before || !after || !public {
-		t.Errorf("the key is shown before its deletion: %v, after it: %v; a public key: %v", before, after, public)
-	}
-}

@@ -1,57 +1,87 @@
 package fsm
 
 import (
-	"slices"
-
+	"github.com/grove-coordination/grove/core/state/deletedkeys"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// The earlier revisions of a key outlast its node and that node's ACL. So a member remembers the ACLs of deleted keys.
+// keyRoot returns the root of keys that now has a path.
+func (s *State) keyRoot(path string) deletedkeys.Root {
+	stat, _ := s.Tree.Stat(path)
+	return deletedkeys.Root{Path: sdk.KeyRoot(path), Czxid: stat.Czxid}
+}
 
-// noteDeletedKey records a change if it deletes a private node among keys whose ACL differs from the ACL of their root.
-// A nil ACL is unknown. It may forget the records up to floor, and returns the bytes that the new record takes.
-func (s *State) noteDeletedKey(c *sdk.Change, zxid int64, acl []sdk.ACL, floor int64) (bytes int64) {
-	if c.Kind != sdk.Deleted || !c.Private {
-		return 0
+// noteDeletedKey records a change if it deletes a private node among keys. A nil ACL is unknown.
+func (s *State) noteDeletedKey(c *sdk.Change, acl []sdk.ACL) {
+	if c.Kind != sdk.Deleted {
+		return
+	}
+	s.deletedKeys.Drop(c.Path)
+	if !c.Private {
+		return
 	}
 	for root, revision := range tree.CountedRoots(s.Tree) {
-		if !sdk.Below(c.Path, root) {
+		if c.Path == root || !sdk.Below(c.Path, root) {
 			continue
-		}
-		if _, ofRoot, _, _ := s.Tree.Get(root); slices.Equal(acl, ofRoot) || acl == nil && IsPrivate(ofRoot) {
-			break
 		}
 		if c.Counted != nil && c.Counted.Revision > 0 {
 			revision = c.Counted.Revision
 		}
-		s.closings.deletedKeys.add(c.Path, closing{zxid, acl, revision}, floor)
-		bytes += closingBytes(c.Path)
+		s.deletedKeys.Add(s.keyRoot(root), deletedkeys.Deletion{Path: c.Path, Revision: revision, ACL: acl})
 	}
-	return bytes
 }
 
-// DeletedKeysShow reports whether a client could read all keys of a span that were deleted after a revision.
-func (s *State) DeletedKeysShow(who []sdk.Identity, root sdk.KeyRoot, span sdk.KeySpan, revision int64) bool {
-	x := &s.closings.deletedKeys
-	if len(x.queue) == 0 {
-		return true
+// inferDeletedKeys fills the table for a snapshot that lacks it. The feed tells which deleted keys were private, but not
+// their ACLs. Of the deletions before the feed nothing is known.
+func (s *State) inferDeletedKeys() {
+	for path, revision := range tree.CountedRoots(s.Tree) {
+		s.inferDeletedKeysOf(s.keyRoot(path), revision)
 	}
-	stat, _ := s.Tree.Stat(string(root))
-	hides := func(path string) bool {
-		return slices.ContainsFunc(x.since(path, stat.Czxid), func(c closing) bool {
-			return c.revision > revision && (c.acl == nil || !tree.PermitsAt(s.Accounts, c.acl, who, path, sdk.PermRead))
-		})
-	}
-	if span.Single() {
-		return span.Start == "" || !hides(root.Path(span.Start))
-	}
-	for _, c := range slices.Backward(x.queue) {
-		if key, ok := root.Key(c.path); c.zxid < stat.Czxid || ok && c.revision <= revision {
-			break
-		} else if ok && span.Has(key) && hides(c.path) {
-			return false
+}
+
+func (s *State) inferDeletedKeysOf(root deletedkeys.Root, newest int64) {
+	before, revision := newest, int64(0) // the revisions before the feed, and after the last change that it has
+	for after, some := max(s.Feed.Floor(), root.Czxid), make([]sdk.Transaction, 256); after < s.Feed.Last(); {
+		count := s.Feed.Continue(after, some)
+		for _, t := range some[:count] {
+			for _, c := range t.Changes {
+				if c.Path == string(root.Path) || !sdk.Below(c.Path, string(root.Path)) {
+					continue
+				}
+				if c.Counted != nil {
+					revision = c.Counted.Revision
+					before = min(before, revision-1)
+				}
+				if c.Kind == sdk.Deleted && c.Private {
+					s.deletedKeys.Add(root, deletedkeys.Deletion{Path: c.Path, Revision: revision})
+				}
+			}
 		}
+		after = some[count-1].Zxid
 	}
-	return true
+	if s.Feed.Floor() > root.Czxid {
+		s.deletedKeys.AddUnknown(root, before)
+	}
+}
+
+// CheckDeletedKeys says whether a client could read the keys of a span that were deleted after a revision.
+func (s *State) CheckDeletedKeys(who []sdk.Identity, root sdk.KeyRoot, span sdk.KeySpan, revision int64) deletedkeys.Verdict {
+	verdict := s.deletedKeys.Check(s.keyRoot(string(root)), span, revision, func(acl []sdk.ACL, path string) bool {
+		return tree.PermitsAt(s.Accounts, acl, who, path, sdk.PermRead) || tree.SpaceAllows(s.Tree, s.Accounts, who, path, sdk.PermRead)
+	})
+	if verdict.UnknownUntil > 0 && span.Single() && s.hasKeySince(root, span.Start, revision) {
+		verdict.UnknownUntil = 0
+	}
+	return verdict
+}
+
+// hasKeySince reports whether a key has existed without a break since a revision.
+func (s *State) hasKeySince(root sdk.KeyRoot, name string, revision int64) bool {
+	view := tree.Keys(s.Tree, root)
+	if view == nil {
+		return false
+	}
+	key, exists := view.Get(name)
+	return exists && key.Created <= revision
 }

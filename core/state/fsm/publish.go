@@ -53,9 +53,6 @@ func (m *Machine) roomFor(effects []tree.Effect) (count int, fits bool) {
 	data, weight := m.Tree.Footprint(), int64(0)
 	for e := range tree.All(effects) {
 		data, weight = data+tree.DeletedSize(e), weight+feed.Weight(&e.Change)
-		if e.Counted != nil && IsPrivate(e.ACL) { // for noteDeletedKey
-			weight += closingBytes(e.Path)
-		}
 		if weight > feed.Room(m.feedLimits, data) || !m.spares(weight) {
 			return 0, false
 		}
@@ -95,16 +92,14 @@ func (m *Machine) omit(effects []tree.Effect) []sdk.Change {
 func (m *Machine) broadcast(time, session int64, known details, effects []tree.Effect) {
 	count, fits := m.roomFor(effects)
 	changes := slices.Grow(make([]sdk.Change, 0, 1), count) // a single change stays on the stack
-	floor := m.Feed.RetainedFloor()
 	if !fits {
 		changes = m.omit(effects)
-		floor = m.Zxid
 	}
 	rulesChanged, modulesChanged, counted := false, false, false
 	held := int64(0) // the bytes that the state keeps for as long as the feed has the transaction
 	for e := range tree.All(effects) {
 		e.Private = IsPrivate(e.ACL)
-		noted := m.noteDeletedKey(&e.Change, m.Zxid, e.ACL, floor)
+		m.noteDeletedKey(&e.Change, e.ACL)
 		m.forgetLease(e)
 		m.clients.Changed(e)
 		skipped := feed.Skip(e.Path)
@@ -112,7 +107,6 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 			m.Subscriptions.Changed(e.Path, m.Zxid, m.Accounts)
 		}
 		if fits && !skipped {
-			held += noted
 			if e.Private {
 				held += m.noteReaders(e, len(changes))
 			}

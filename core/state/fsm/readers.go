@@ -62,7 +62,6 @@ func (s *State) trimReaders() {
 	floor := s.Feed.RetainedFloor()
 	s.acls.trim(floor)
 	s.closings.applied.trim(floor)
-	s.closings.deletedKeys.trim(floor)
 }
 
 // find returns the ACL of a private change, or nil if it is unknown.

@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/session/holdings"
 	"github.com/grove-coordination/grove/core/session/sessiontable"
+	"github.com/grove-coordination/grove/core/state/deletedkeys"
 	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/roster"
 	"github.com/grove-coordination/grove/core/state/subscriptions"
@@ -145,6 +146,9 @@ func (s *State) readTables(r io.Reader, allocate func(int) []byte, limit TreeLim
 	if s.Level.Has(feature.Subscriptions) && err == nil {
 		s.Subscriptions, err = subscriptions.Load(r)
 	}
+	if s.Level.Has(feature.DeletedKeys) && err == nil {
+		s.deletedKeys, err = deletedkeys.Load(r)
+	}
 	return err
 }
 
@@ -159,6 +163,9 @@ func (s *State) readBody(r io.Reader, feedLimits feed.Limits, allocate func(int)
 	}
 	if s.Feed, err = loadFeed(r, feedLimits); err == nil && !s.Level.Has(feature.PrivateChanges) {
 		s.inferPrivate()
+	}
+	if err == nil && !s.Level.Has(feature.DeletedKeys) {
+		s.inferDeletedKeys()
 	}
 	return err
 }

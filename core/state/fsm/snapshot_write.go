@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core/auth/accounts"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/session/holdings"
+	"github.com/grove-coordination/grove/core/state/deletedkeys"
 	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/subscriptions"
 	"github.com/grove-coordination/grove/core/state/tree"
@@ -32,7 +33,7 @@ import (
 //	…       from version 3 on: Migration, and when each session was opened
 //	…       from version 4 on: Accounts
 //	…       only in version 5: Holdings
-//	…       from feature level 9 on: Subscriptions
+//	…       from feature level 9 on: Subscriptions, and the ACLs of deleted keys
 //	…       Feed, in its own versioned format
 //	4       CRC-32C of everything before
 const (
@@ -59,16 +60,21 @@ type Image struct {
 	feed     *feed.Window    // nil leaves the feed out
 
 	subscriptions *subscriptions.Image // nil below feature level 9
+	deletedKeys   *deletedkeys.Image   // likewise, and without the feed
 }
 
 // Capture returns an image of the state, which the caller must release. It is quick: the tree keeps the old version of what
 // changes later, and the sessions are few and small.
 func (s *State) Capture() (*Image, error) {
 	image, err := s.CaptureWithoutFeed()
-	if err == nil {
-		image.feed = s.Feed.Clone()
+	if err != nil {
+		return nil, err
 	}
-	return image, err
+	image.feed = s.Feed.Clone()
+	if s.Level.Has(feature.DeletedKeys) {
+		image.deletedKeys = s.deletedKeys.Capture()
+	}
+	return image, nil
 }
 
 // CaptureWithoutFeed returns an image for a digest. It lacks the feed, whose length differs between servers.
@@ -154,6 +160,9 @@ func (i *Image) Encode(w io.Writer, lock Locker) (int64, error) {
 	}
 	if i.subscriptions != nil {
 		err = errors.Join(err, i.subscriptions.Save(out))
+	}
+	if i.deletedKeys != nil {
+		err = errors.Join(err, i.deletedKeys.Save(out))
 	}
 	if i.feed != nil {
 		err = errors.Join(err, i.feed.Save(out))

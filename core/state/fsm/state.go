@@ -6,6 +6,7 @@ import (
 	"github.com/grove-coordination/grove/core/limits/storage"
 	"github.com/grove-coordination/grove/core/session/holdings"
 	"github.com/grove-coordination/grove/core/session/sessiontable"
+	"github.com/grove-coordination/grove/core/state/deletedkeys"
 	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/history"
 	"github.com/grove-coordination/grove/core/state/roster"
@@ -44,6 +45,8 @@ type State struct {
 	closings closingLog
 	acls     aclLog
 	loaded   int64 // the zxid at which the machine got this state
+
+	deletedKeys deletedkeys.Table // each server knows its own part, so it is in no digest
 }
 
 // The nodes below which the validators are stored.

@@ -18,6 +18,7 @@ var replicated = []string{
 	"core/session/holdings", "core/base/bulk", "core/limits/storage",
 	"core/session/sessiontable", "core/auth/accounts", "core/keys", "core/backup/leap", "core/base/varint",
 	"core/replica/batch", "core/state/roster", "core/state/tree", "core/state/txn", "core/auth/public", "core/state/subscriptions",
+	"core/state/deletedkeys",
 }
 
 // harmless lists what these packages may use of the impure ones: none of it reads a clock or touches the network.
