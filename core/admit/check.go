@@ -170,6 +170,7 @@ func (d *Door) refuse(session int64, who []sdk.Identity, op *sdk.Op, at int, why
 		subject, _ := history.Path(name) // "" if the name is no path
 		record.Subject = excerpt(subject)
 	}
+	record.PathACL = d.aclOfPath(&record)
 	d.deny(record, d.ownerOfDenial(who, record.Denial.Path))
 	return &sdk.Rejection{Op: at, Code: sdk.CodeBadArguments, Reason: excerpt(why.Error()), Private: true}
 }

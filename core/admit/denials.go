@@ -42,6 +42,8 @@ type Record struct {
 	Secret bool           // there were too many of them to keep
 	Trace  string         `json:",omitempty"` // of a module that has failed
 
+	PathACL []sdk.ACL `json:",omitempty"` // the result of Door.aclOfPath at that time
+
 	Paths   []string // on which a reader of the reason needs a role, if they are in a space
 	Subject string   // for a refused rule, module or policy: the space or the subtree that it is about, or ""
 	Version int64    // of the rules; removing a space changes it
@@ -119,8 +121,8 @@ func (d *Door) Records() []Record {
 func (d *Door) Denials() []sdk.Denial { return d.Show(d.Records(), []sdk.Identity{sdk.Super}) }
 
 // Show returns the denials of records, without the reasons that a client with these identities may not see. It leaves out
-// the denials at paths that its roles do not let it read. Outside the spaces of a cluster that has some, a team sees only
-// its own writes, and only operators learn who else wrote.
+// the denials at paths that roles or ACLs hide from the client. Outside the spaces of a cluster that has some, a team sees
+// only its own writes, and only operators learn who else wrote.
 func (d *Door) Show(records []Record, who []sdk.Identity) []sdk.Denial {
 	list := make([]sdk.Denial, 0, len(records))
 	for i := range records {
@@ -131,7 +133,7 @@ func (d *Door) Show(records []Record, who []sdk.Identity) []sdk.Denial {
 			listed = r.openTo(t, who, r.Denial.Path) && r.subjectOpenTo(t, who) && !(foreign && accounts.InTeam(t, who))
 			quoted = r.openTo(t, who, r.Paths...)
 		})
-		if !listed {
+		if !listed || !d.showsPath(r, who) {
 			continue
 		}
 		denial := r.Denial
@@ -243,7 +245,7 @@ func (r *Record) size() int {
 	for _, id := range slices.Concat(r.Denial.Who, r.Writer) {
 		size += perItem + len(id.ID)
 	}
-	for _, entry := range slices.Concat(r.ACLs...) {
+	for _, entry := range append(slices.Concat(r.ACLs...), r.PathACL...) {
 		size += perItem + len(entry.ID)
 	}
 	for _, path := range r.Paths {

@@ -257,7 +257,7 @@ func (c *call) record(place int, mark, reason string, acls [][]sdk.ACL) *Record 
 	if record.protect(acls); c.quotesPrivate() {
 		record.Writer = nil // the list must not show the writer what its reply hides
 	}
-	record.Paths, record.Trace = c.quotedPaths(), c.trace
+	record.Paths, record.Trace, record.PathACL = c.quotedPaths(), c.trace, c.door.aclOfPath(&record)
 	return &record
 }
 

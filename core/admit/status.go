@@ -102,6 +102,9 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 		}
 		if fault := r.trouble.fault.Load(); fault != nil {
 			status.LastTrace = d.traceFor(fault, who)
+			if !d.maySee(fault, who) || !d.showsPath(fault, who) {
+				status.LastFault = "" // it may quote a private node
+			}
 		}
 		status.Version, status.rule = set.version, r.Rule
 		if last := r.counts.last.Load(); last != nil {
