@@ -351,7 +351,7 @@ etcd:
   # each line. Without both, every certificate of tls.client_ca does.
   clients: []
   clients_file: ""
-  # Only superusers and etcd's clients may read a root that the frontend creates: true, false, or auto: if tls is want or need.
+  # Only superusers and allowed certificates may read a new root: true, false, or auto: if tls is want or need.
   # In a space, roles decide at every port.
   private: auto
   # Disk space for earlier revisions of the keys. Beyond it, the oldest count as compacted.

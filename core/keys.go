@@ -522,24 +522,23 @@ func (c keyCheck) checkRoles(reads []sdk.KeyRead) (err error) {
 // showsNodes reports whether the client may read the node of each single key, and the node above each other span.
 func (c keyCheck) showsNodes(s *fsm.State, reads []sdk.KeyRead) bool {
 	for _, read := range reads {
-		path, isKey := "", read.Span.Single() && read.Span.Start != ""
-		if isKey {
-			path = c.root.Path(read.Span.Start)
-		} else {
-			path = c.root.Parent(read.Span.Prefix())
-		}
-		if !s.ACLsShow(c.who, path, isKey && read.Revision > 0) {
-			return false
-		}
-		hides := func(bound string) bool { // otherwise counts would tell the names beside a bound
-			above := c.root.Parent(bound)
-			return len(above) > len(path) && !s.ACLsShow(c.who, above, false)
-		}
-		if !isKey && read.CountOnly && (hides(read.Span.Start) || hides(read.Span.End)) {
+		if !c.showsNode(s, read) {
 			return false
 		}
 	}
 	return true
+}
+
+func (c keyCheck) showsNode(s *fsm.State, read sdk.KeyRead) bool {
+	span := read.Span
+	if span.Single() && span.Start != "" {
+		return s.ACLsShow(c.who, c.root.Path(span.Start), read.Revision > 0)
+	}
+	hides := func(bound string) bool { // otherwise counts would tell the names beside a bound
+		above := c.root.Parent(bound)
+		return len(above) > len(c.root.Parent(span.Prefix())) && !s.ACLsShow(c.who, above, false)
+	}
+	return accounts.ShowsRange(s.Accounts, s.Tree, c.who, c.root, span) && !(read.CountOnly && (hides(span.Start) || hides(span.End)))
 }
 
 // showsKeys reports whether the client may read all keys that a span has now.

@@ -13,7 +13,7 @@ owners() {
 
 # ports_in_use prints the ports of the members to which the application has connections.
 ports_in_use() {
-  ss -Htnp state established 'dst 127.0.0.8/29' | awk '/"java"|"clickhouse/ { sub(/.*:/, "", $4); print $4 }' | sort -u
+  ss -Htnp state established 'dst 127.0.0.8/29' | awk '/"java"|"clickhouse|"traefik"|"vault"/ { sub(/.*:/, "", $4); print $4 }' | sort -u
 }
 
 needs_tls() { fails TLS "$GROVE" --server "${hosts[0]}:$port" ls /; }

@@ -83,6 +83,20 @@ func TestADeletedKeyKeepsItsACL(t *testing.T) {
 	})
 }
 
+// The deleted key has the ACL of the root, and the new key is open.
+func TestANewKeyDoesNotOpenTheRevisionsOfAPrivateRoot(t *testing.T) {
+	withShared(t, func(t *testing.T, s shared) {
+		s.hide("/team/a", nil, 0)
+		written := s.hide("/team/k", nil, 0)
+		must(openSession(t, s.node, sdk.Super).Do(t.Context(), sdk.Op{Kind: sdk.OpDeleteTree, Path: "/etcd/team", Version: sdk.AnyVersion}))
+		created := s.hide("/team/k", nil, 0)
+		s.setACL("/etcd/team", sdk.OpenACL())
+		s.setACL("/etcd/team/k", sdk.OpenACL())
+		s.expectOfEveryRead("the deleted key", t.Context(), written, rpctypes.ErrGRPCPermissionDenied)
+		s.expectOfEveryRead("the new key", t.Context(), created, nil)
+	})
+}
+
 func TestCountsTellNoNamesBelowAPrivateKey(t *testing.T) {
 	withOpenRoot(t, func(t *testing.T, s shared) {
 		s.hide("/team", onlyAnn, 0)

@@ -73,7 +73,7 @@ func newServer(ctx context.Context, f *Frontend, host sdk.Host, keys *store.Stor
 		return nil, err
 	}
 	s := &server{frontend: f, keys: keys, listener: listener, monitor: monitor}
-	if s.guard, err = auth.NewGuard(ctx, host, keys, monitor, f.listedClients()); err != nil {
+	if s.guard, err = auth.NewGuard(ctx, host, keys, monitor, f.listedClients(), f.logger()); err != nil {
 		return nil, err
 	}
 	s.members = &cluster.Members{Monitor: monitor, Store: keys, URL: f.settings.Advertise}

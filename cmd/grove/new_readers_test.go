@@ -74,6 +74,57 @@ func TestRestoreDoesNotReopenWhatWasClosedSinceTheBackup(t *testing.T) {
 	})
 }
 
+func TestRestoreDoesNotReopenADeletedNodeOfAClosedRoot(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := startSharedCluster(t)
+		c.as("admin", "setacl", "/", "world:anyone:r")
+		c.as("admin", "create", "-p", "/app/key", "hunter2")
+		c.says("bob", "get /app/key", 0)
+		c.as("admin", "backup", "save", "b")
+		c.as("admin", "delete", "-r", "/app")
+		c.as("admin", "setacl", "/", "world:anyone:")
+		for _, path := range []string{"/app", "/app/key"} {
+			c.says("admin", "backup restore b --path "+path, 1, "gets new readers: world:anyone")
+		}
+		c.says("admin", "stat /app", 1)
+	})
+}
+
+func TestDenialsNameNoPrivatePathToAnAccountWithoutRoles(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := startSharedCluster(t)
+		c.as("admin", "user", "add", "eve", "--password", "eve-secret")
+		c.as("admin", "create", "/merger", "--acl", "sasl:ann:cdrwa")
+		c.as("admin", "create", "/notes", "--acl", "world:anyone:cdrwa")
+		for _, mode := range []string{"audit", "enforce"} {
+			c.as("admin", "validator", "install", mode, "--mode", mode, "--path", "/*/*", "--format", "json", "--cel", "new > 0")
+		}
+		c.says("ann", "create /merger/acme 0", 1)
+		c.says("ann", "create /notes/lunch 0", 1)
+		c.as("admin", "validator", "remove", "enforce")
+		c.as("ann", "create", "/notes/dinner", "0")
+		c.as("ann", "create", "/merger/zenith", "0")
+		expectHidden := func() {
+			t.Helper()
+			for _, line := range []string{"denials", "denials --counts", "status", "status audit", "list", "scan audit", "replay audit"} {
+				stdout, stderr, _ := runGrove(t, append(c.login("eve"), strings.Fields("--json validator "+line)...)...)
+				if said := stdout + stderr; strings.Contains(said, "merger") {
+					t.Errorf("validator %s: %s", line, said)
+				}
+			}
+		}
+		expectHidden()
+		for user, path := range map[string]string{"eve": "/notes/lunch", "ann": "/merger/acme", "admin": "/merger/acme"} {
+			if said := c.as(user, "validator", "denials"); !strings.Contains(said, path) {
+				t.Errorf("%s does not see %s: %s", user, path, said)
+			}
+		}
+		c.as("admin", "delete", "-r", "/merger")
+		c.as("admin", "setacl", "/", "world:anyone:r")
+		expectHidden()
+	})
+}
+
 func TestRestoreSplitsOnlyOnRequest(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := startSharedCluster(t)

@@ -104,6 +104,7 @@ type Request struct {
 
 	After     string `json:"after,omitempty"`     // Reply.Next of the page before
 	Operation string `json:"operation,omitempty"` // read, write, create, delete or admin with a Path, or a Right without
+	Prefix    bool   `json:"prefix,omitempty"`    // Can asks about all etcd keys that begin with the key at Path
 }
 
 // Reply answers a request. After a change it has the entry as it is now.

@@ -301,7 +301,7 @@ var settings = []setting{
 		into(func(c *Config) *[]string { return &c.Etcd.Clients }, parse.List)},
 	{"etcd.clients_file", "", "file with more such names, one in each line",
 		into(func(c *Config) *string { return &c.Etcd.ClientsFile }, parse.Text)},
-	{"etcd.private", "auto", "only superusers and etcd's clients may read a new etcd.root: true, false, or auto: if etcd.tls is want or need",
+	{"etcd.private", "auto", "only superusers and allowed certificates may read a new etcd.root: true, false, or auto: if etcd.tls is want or need",
 		into(func(c *Config) *string { return &c.Etcd.Private }, parse.OneOf("auto", "true", "false"))},
 	{"etcd.max_history", "2GiB",
 		"disk space for earlier revisions of the keys, after which the oldest count as compacted; their index may take as much again",

@@ -30,12 +30,13 @@ func (d directory) list() zookeeper.Directory {
 	} else if d.cfg.NATS.Enabled {
 		urls["external_nats"] = d.cfg.NATS.PublicURLs()
 	}
+	etcdRoot := ""
 	if d.cfg.Etcd.Listen != "" {
-		urls[config.EtcdName] = d.pluginURL(config.EtcdName)
+		urls[config.EtcdName], etcdRoot = d.pluginURL(config.EtcdName), d.cfg.Etcd.Root
 	}
 	return zookeeper.Directory{
 		URLs: urls, Authority: d.authority(), ExternalNATS: d.cfg.NATS.Enabled && d.cfg.NATS.URL != "",
-		AdvertisedNATS: d.cfg.NATS.Advertise,
+		AdvertisedNATS: d.cfg.NATS.Advertise, EtcdRoot: etcdRoot,
 	}
 }
 

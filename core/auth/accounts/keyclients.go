@@ -17,6 +17,7 @@ var _ tree.KeyRoles = (*Table)(nil)
 // SetLevel tells a table the feature level of its cluster. A snapshot of the table does not record that.
 func SetLevel(t *Table, level feature.Level) {
 	t.keysByRoles, t.anonymousKeys = level.Has(feature.KeysByRoles), level.Has(feature.AnonymousKeys)
+	t.spacePrefixes = level.Has(feature.SpacePrefixes)
 }
 
 // RestrictsAnonymous tells the tree whether the cluster has feature.AnonymousKeys.

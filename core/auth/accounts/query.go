@@ -189,6 +189,9 @@ func (q *query) can(server Server) *access.Error {
 		}
 		who = server.Listed.Mark(q.Table, q.Complete(who, server.IsSuper))
 	}
+	if q.Prefix {
+		return q.canReadPrefix(who)
+	}
 	if right := access.Right(q.Operation); slices.Contains(access.AllRights(), right) {
 		if q.Path != "" {
 			return invalid("the right %s takes no path", right)

@@ -34,7 +34,7 @@ type Table struct {
 
 	reserved []string // see Reserve
 
-	keysByRoles, anonymousKeys bool // see SetLevel
+	keysByRoles, anonymousKeys, spacePrefixes bool // see SetLevel
 }
 
 // head has the fields of a table that are no entries.

@@ -43,7 +43,7 @@ type Table struct{ logs []*log }
 // log has the deletions of one root.
 type log struct {
 	root    Root
-	merged  []Deletion       // each stands for deletions at or below its path, up to its revision
+	merged  []Deletion       // each covers the deletions at or below its path, up to its revision
 	records []record         // oldest first
 	first   int64            // the number of records[0]
 	newest  map[string]int64 // the number of each path's last record

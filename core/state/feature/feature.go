@@ -152,6 +152,8 @@ const (
 	Notes Feature = 9 // a write can have a message and a marker, which the history and the change log keep
 
 	DeletedKeys Feature = 9 // the snapshot has the ACLs of deleted keys
+
+	SpacePrefixes Feature = 9 // a team can read the keys of its space by their prefix without a slash
 )
 
 // Has reports whether a cluster at this level uses a feature.

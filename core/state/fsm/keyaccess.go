@@ -33,7 +33,7 @@ func ShowsSpan(s *State, who []sdk.Identity, root sdk.KeyRoot, span sdk.KeySpan)
 	if span.Single() {
 		return ShowsKey(s, who, root.Path(span.Start), false)
 	}
-	return ignoresACLs(s, who, root, span) || s.ACLsShow(who, root.Parent(span.Prefix()), false)
+	return ignoresACLs(s, who, root, span) || accounts.ShowsRange(s.Accounts, s.Tree, who, root, span)
 }
 
 // ignoresACLs reports whether roles alone decide what a client reads in a span: it is an administrator or an etcd user.

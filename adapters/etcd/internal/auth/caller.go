@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/time/rate"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -32,7 +33,8 @@ type Caller struct {
 	entry     *bylogin.Entry[login, *Caller] // nil without a login
 	life      context.Context                // ends with the login
 	end       context.CancelFunc
-	user      string // against whose limits its calls count; "" for none
+	user      string          // against whose limits its calls count; "" for none
+	logged    *rate.Sometimes // limits its refusals in the log
 	rights    atomic.Pointer[Rights]
 	asOf      atomic.Uint64 // the rights are at least as new as this sdk.KeyStatus.Accounts
 	catching  sync.Mutex    // held while a call of CatchUp asks the server; taken before turn

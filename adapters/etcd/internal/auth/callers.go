@@ -161,7 +161,7 @@ func (g *Guard) credentials(ctx context.Context, user, secret string) sdk.Creden
 func (g *Guard) add(ctx context.Context, key login, proved []sdk.Identity, byAccount bool) (*Caller, error) {
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	fresh := &Caller{guard: g, proved: proved, byAccount: byAccount, byToken: key.token != [sha256.Size]byte{}}
+	fresh := &Caller{guard: g, proved: proved, byAccount: byAccount, byToken: key.token != [sha256.Size]byte{}, logged: newRefusalLimit()}
 	fresh.nameless = key.certificate.Subject != "" && key.certificate.CommonName == ""
 	if err := fresh.refresh(ctx); err != nil {
 		return nil, store.Failure(err)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"strings"
 	"sync"
 
@@ -11,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -39,15 +41,17 @@ type Guard struct {
 	life      context.Context
 	running   sync.WaitGroup
 	callers   *bylogin.Table[login, *Caller]
+	log       *slog.Logger
+	logged    *rate.Limiter // limits the refusals in the log
 }
 
 // Listed reports whether a certificate lets a client in that has not logged in. The certificate may be the zero value.
 type Listed func(client.Certificate) bool
 
 // NewGuard returns a guard, which must run, and be closed. With a nil listed, no client has to log in.
-func NewGuard(ctx context.Context, host sdk.Host, keys *store.Store, monitor *cluster.Monitor, listed Listed) (*Guard, error) {
-	g := &Guard{host: host, store: keys, monitor: monitor, listed: listed}
-	g.anonymous = &Caller{guard: g, alone: keys.NewSessions(nil)}
+func NewGuard(ctx context.Context, host sdk.Host, keys *store.Store, monitor *cluster.Monitor, listed Listed, log *slog.Logger) (*Guard, error) {
+	g := &Guard{host: host, store: keys, monitor: monitor, listed: listed, log: log, logged: rate.NewLimiter(refusalsPerSecond, refusalBurst)}
+	g.anonymous = &Caller{guard: g, alone: keys.NewSessions(nil), logged: newRefusalLimit()}
 	if err := g.anonymous.refresh(ctx); err != nil {
 		return nil, err
 	}
@@ -149,7 +153,10 @@ func (g *Guard) Unary(ctx context.Context, request any, info *grpc.UnaryServerIn
 	if err != nil {
 		return nil, err
 	}
-	defer func() { g.leave(c, err) }()
+	defer func() {
+		c.noteRefusal(ctx, info.FullMethod, request, err)
+		g.leave(c, err)
+	}()
 	if err := c.checkRequest(ctx, request); err != nil {
 		return nil, err
 	}
@@ -218,7 +225,9 @@ func (g *Guard) Stream(service any, stream grpc.ServerStream, info *grpc.StreamS
 	if info.IsClientStream {
 		follow = nil
 	}
-	err = handle(service, &guardedStream{ServerStream: stream, ctx: allowed, caller: c, follow: follow})
+	guarded := &guardedStream{ServerStream: stream, ctx: allowed, caller: c, follow: follow}
+	err = handle(service, guarded)
+	c.noteRefusal(ctx, info.FullMethod, guarded.request, err)
 	if info.FullMethod == v3electionpb.Election_Observe_FullMethodName && errors.Is(err, c.Denial()) {
 		return cmp.Or(opening.LoginDue(ctx), err)
 	}
@@ -247,8 +256,10 @@ func (s *guardedStream) RecvMsg(request any) error {
 	if renewal, ok := request.(*pb.LeaseKeepAliveRequest); ok && errors.Is(err, s.caller.Denial()) {
 		err = s.caller.guard.checkOpenRenewal(s.ctx, renewal.GetID(), err)
 	}
-	if err == nil && s.follow != nil {
+	if s.follow != nil {
 		s.request = request
+	}
+	if err == nil && s.follow != nil {
 		go s.follow(request)
 	}
 	return err

@@ -18,7 +18,7 @@ func (g *Guard) enterAsStranger(method string, refusal error) (*Caller, error) {
 	unknown, missing := errors.Is(refusal, rpctypes.ErrGRPCInvalidAuthToken), errors.Is(refusal, rpctypes.ErrGRPCUserEmpty)
 	watches, renews := method == pb.Watch_Watch_FullMethodName, method == pb.Lease_LeaseKeepAlive_FullMethodName
 	if watches && unknown || renews && (unknown || missing) {
-		c := &Caller{guard: g, life: g.life, refusal: refusal, byToken: unknown}
+		c := &Caller{guard: g, life: g.life, refusal: refusal, byToken: unknown, logged: g.anonymous.logged}
 		c.rights.Store(newRights(g.store.Root, sdk.Rights{Subtrees: []sdk.SubtreePerm{{Path: "/"}}}))
 		return c, nil
 	}

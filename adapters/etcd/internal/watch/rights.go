@@ -76,6 +76,7 @@ func (s *stream) refuse(ctx context.Context, w *watcher, why error, unsent []*ev
 			return err
 		}
 		response.CancelReason = s.caller.Denial().Error()
+		s.caller.LogRefusal(ctx, pb.Watch_Watch_FullMethodName, w.span)
 	} else {
 		return store.Failure(why)
 	}

@@ -85,6 +85,7 @@ func (s *stream) create(ctx context.Context, r *pb.WatchCreateRequest) error {
 			if err := s.endForLogin(ctx, nil); err != nil {
 				return err
 			}
+			s.caller.LogRefusal(ctx, pb.Watch_Watch_FullMethodName, span)
 		}
 		if err := s.subscriber.CatchUp(ctx); err != nil {
 			return store.Failure(err)

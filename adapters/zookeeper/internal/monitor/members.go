@@ -34,6 +34,8 @@ type Directory struct {
 	ExternalNATS bool `json:"external_nats,omitempty"`
 	// AdvertisedNATS is the HOST:PORT that the embedded NATS server gives clients instead of its listening address, or "".
 	AdvertisedNATS string `json:"advertised_nats,omitempty"`
+	// EtcdRoot is the node below which etcd's keys lie, or "" if the server has no etcd port.
+	EtcdRoot string `json:"etcd_root,omitempty"`
 }
 
 // MemberReport describes a member in the answer to memb.

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -21,13 +20,16 @@ const exitNo = 3
 var onNodes = []string{"read", "write", "create", "delete", "admin"}
 
 func canCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
+	var prefix bool
+	cmd := &cobra.Command{
 		Use: "can USER OPERATION [PATH]", Short: "Check whether a user has a permission, and name the role or ACL that decides", Args: names(2, 3),
 		Long: "Say whether a user may do something, and which role or ACL decides. Validators and quotas may still refuse a write.\n\n" +
 			"USER is an account, or an identity such as world:anyone or x509:CN=alice. OPERATION is read, write, create, delete or\n" +
 			"admin with a PATH, or backup, members, rules or sessions without. Users can ask about themselves, owners about their\n" +
-			"spaces, and administrators about everything.\n\nThe exit status is 0 for yes and 3 for no; 1 and 2 are errors.",
-		Example: "  grove can alice write /team/app/config\n  grove can world:anyone read /team\n  grove can nightly backup",
+			"spaces, and administrators about everything. " + keysHelp + "\n\n" +
+			"The exit status is 0 for yes and 3 for no; 1 and 2 are errors.",
+		Example: "  grove can alice write /team/app/config\n  grove can world:anyone read /team\n  grove can nightly backup\n" +
+			"  grove can traefik read --prefix etcd:traefik",
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			switch len(args) {
 			case 1:
@@ -39,7 +41,11 @@ func canCommand(env *cli.Env) *cobra.Command {
 		},
 		PreRunE: func(_ *cobra.Command, args []string) error { return checkQuestion(args[1], optional(args[2:])) },
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			reply, err := send(ctx, env.Out, c, access.Request{Do: access.Can, Name: args[0], Operation: args[1], Path: optional(args[2:])})
+			path, err := pathOf(ctx, env, optional(args[2:]))
+			if err != nil {
+				return err
+			}
+			reply, err := send(ctx, env.Out, c, access.Request{Do: access.Can, Name: args[0], Operation: args[1], Path: path, Prefix: prefix})
 			switch {
 			case err != nil:
 				return err
@@ -52,6 +58,8 @@ func canCommand(env *cli.Env) *cobra.Command {
 			return &cli.ExitError{Err: cli.ErrPrinted, Status: exitNo}
 		}),
 	}
+	cmd.Flags().BoolVar(&prefix, "prefix", false, "with read and etcd:KEY: ask about a get or a watch of all keys that begin with KEY")
+	return cmd
 }
 
 func checkQuestion(operation, path string) error {
@@ -66,5 +74,5 @@ func checkQuestion(operation, path string) error {
 	case path == "":
 		return fmt.Errorf("%s needs a path", operation)
 	}
-	return sdk.ValidatePath(path)
+	return checkPath(path)
 }

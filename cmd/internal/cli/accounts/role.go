@@ -42,6 +42,9 @@ func addRoleCommand(env *cli.Env) *cobra.Command {
 		Example: "  grove role add team.app /team/app:cdrw /team/shared:r\n  grove role add nightly backup",
 		Args:    names(1, anyNumber), ValidArgsFunction: cobra.NoFileCompletions, PreRunE: grantsAfterName(&given),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			if err := resolveGrants(ctx, env, &given); err != nil {
+				return err
+			}
 			return change(ctx, env.Out, c, access.Request{Do: access.AddRole, Name: args[0], Grants: given.Grants, Rights: given.Rights})
 		}),
 	}
@@ -67,6 +70,9 @@ func grantCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := resolveGrants(ctx, env, &given); err != nil {
+				return err
+			}
 			for i, g := range given.Grants {
 				given.Grants[i].Perms |= permsOn(role.Grants, g.Path)
 			}
@@ -85,7 +91,7 @@ func revokeCommand(env *cli.Env) *cobra.Command {
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
 			items := slices.Clone(args[1:])
 			for i, item := range items {
-				if strings.HasPrefix(item, "/") && !strings.Contains(item, ":") {
+				if isPathOrKey(item) && !strings.Contains(strings.TrimPrefix(item, keyMark), ":") {
 					items[i] += ":" + access.Perms(sdk.PermAll).String()
 				}
 			}
@@ -95,6 +101,9 @@ func revokeCommand(env *cli.Env) *cobra.Command {
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			role, err := findRole(ctx, c, args[0])
 			if err != nil {
+				return err
+			}
+			if err := resolveGrants(ctx, env, &taken); err != nil {
 				return err
 			}
 			request := access.Request{Do: access.ChangeRole, Name: role.Name, RemoveRights: taken.Rights}

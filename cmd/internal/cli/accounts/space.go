@@ -9,7 +9,6 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -51,13 +50,18 @@ func addSpaceCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add NAME PATH", Short: "Make a subtree a space", Args: names(2, 2), ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "Make a subtree a space, and create its node if that is missing. From then on, clients need a role there. The command\n" +
-			"warns of existing nodes whose ACLs would refuse what roles allow.",
-		Example: "  grove space add team /team --owner alice --max-nodes 50000 --max-bytes 100MiB",
+			"warns of existing nodes whose ACLs would refuse what roles allow. " + keysHelp,
+		Example: "  grove space add team /team --owner alice --max-nodes 50000 --max-bytes 100MiB\n" +
+			"  grove space add traefik etcd:traefik --owner traefik",
 		PreRunE: func(_ *cobra.Command, args []string) error {
-			request.Name, request.Path = args[0], args[1]
-			return sdk.ValidatePath(request.Path)
+			return checkPath(args[1])
 		},
-		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			path, err := subtreeOf(ctx, env, args[1])
+			if err != nil {
+				return err
+			}
+			request.Name, request.Path = args[0], path
 			return addSpace(ctx, env.Out, c, request, owners)
 		}),
 	}

@@ -35,6 +35,11 @@ func createTokenCommand(env *cli.Env) *cobra.Command {
 			return err
 		},
 		RunE: withOwnPassword(env, func(ctx context.Context, c *client.Client, args []string) error {
+			if request.Limit != nil {
+				if err := resolveGrants(ctx, env, request.Limit); err != nil {
+					return err
+				}
+			}
 			var secret string
 			request.Name = optional(args)
 			secret, request.TokenHash = access.NewToken()

@@ -1,0 +1,86 @@
+package core
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/state/feature"
+	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// reload replaces the state with its snapshot at a feature level. With forgets, the snapshot has no change log.
+func (w *teams) reload(level feature.Level, forgets bool) {
+	w.node.store.Update(func(m *fsm.Machine) {
+		m.Level = level
+		if forgets {
+			m.Feed.Forget(m.Zxid)
+		}
+		image, err := m.Capture()
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		var saved bytes.Buffer
+		_, saveErr := image.Encode(&saved, fsm.NoLock{})
+		image.Release()
+		loaded, err := fsm.ReadSnapshot(&saved, feed.Default(), nil)
+		if err = errors.Join(saveErr, err); err != nil {
+			w.t.Fatal(err)
+		}
+		m.Replace(loaded)
+	})
+}
+
+func outcomeOf(err error) string {
+	if _, compacted := errors.AsType[*sdk.KeysCompactedError](err); compacted {
+		return "compacted"
+	}
+	return map[error]string{nil: "shown", sdk.CodeNoAuth: "refused"}[err]
+}
+
+func TestTheACLOfADeletedKeyOutlastsASnapshot(t *testing.T) {
+	for _, c := range []struct {
+		level                feature.Level
+		forgets              bool
+		secret, deletedByAll string // what a stranger gets of a deleted private key, and of a deleted open key
+	}{
+		{feature.Newest, true, "refused", "shown"}, {8, false, "compacted", "shown"}, {8, true, "compacted", "compacted"},
+	} {
+		t.Run(fmt.Sprint(c.level, c.forgets), func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				w := openShop(t)
+				bill := w.login("bill")
+				w.root.must(overwriteKey("/etcd", fmt.Sprintf(`{"czxid":%d}`, w.root.ask(get("/etcd")).Result.Stat.Czxid)))
+				w.root.must(onKeys(putKey("/kept/k", "1")))
+				then := w.readsKeys(bill, sdk.KeyRequest{Span: oneKey("/a")}, "/a=1")
+				w.root.must(onKeys(deleteKeys(oneKey("/z/acl")), deleteKeys(oneKey("/a")), putKey("/kept/k", "2")))
+				w.root.must(sdk.Op{Kind: sdk.OpDeleteTree, Path: "/etcd/z", Version: sdk.AnyVersion})
+				w.root.must(onKeys(putKey("/z/acl", "open")))
+				w.reload(c.level, c.forgets)
+
+				for read, want := range map[sdk.KeyRead]string{
+					{Span: oneKey("/z/acl"), Revision: then}:                      c.secret,
+					{Span: sdk.KeyPrefix("/z/"), Revision: then}:                  c.secret,
+					{Span: sdk.KeyPrefix("/z/"), Revision: then, CountOnly: true}: c.secret,
+					{Span: oneKey("/z/acl"), Revision: then + 1}:                  "shown",
+					{Span: oneKey("/a"), Revision: then}:                          c.deletedByAll,
+					{Span: oneKey("/kept/k"), Revision: then}:                     "shown",
+					{Span: sdk.KeyPrefix("/kept/"), Revision: then}:               "shown",
+				} {
+					if err := w.node.CheckKeys(t.Context(), etcd, bill, []sdk.KeyRead{read}); outcomeOf(err) != want {
+						t.Errorf("%+v: %v, want %s", read, err, want)
+					}
+				}
+				request := sdk.KeyRequest{Span: sdk.KeyPrefix("/z/"), Query: sdk.KeyQuery{Revision: then}, Stale: true}
+				got, err := w.node.GetKeys(t.Context(), bill, etcd, request)
+				if len(got.Keys) > 0 || (outcomeOf(err) == "compacted") != (c.secret == "compacted") {
+					t.Errorf("GetKeys: %v, %v", got.Keys, err)
+				}
+				w.readsKeys([]sdk.Identity{sdk.Super}, request, "/z/acl=4")
+			})
+		})
+	}
+}
