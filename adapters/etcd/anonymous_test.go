@@ -148,7 +148,7 @@ func (s shared) setACL(path string, acl []sdk.ACL) {
 	must(openSession(s.t, s.node, sdk.Super).Do(s.t.Context(), sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: acl, Version: sdk.AnyVersion}))
 }
 
-// expectShutOut checks that neither a client without a login nor an account without roles can read or change the key /team/k,
+// expectShutOut checks that a client without a login and an account without roles cannot read or change the key /team/k,
 // which has a lease.
 func (s shared) expectShutOut(lease int64) {
 	s.t.Helper()

@@ -16,7 +16,7 @@ const maxNeighbours = 1024
 // ShowsRange reports whether ACLs let a client list a range of keys. That needs the node above the range, because a refusal
 // would otherwise tell which keys exist. The caller checks the roles, and the ACLs of the keys.
 //
-// Programs such as Traefik read the prefix "traefik" without a slash, which also covers the keys beside their space. The root
+// Programs such as Traefik read the prefix "traefik" without a slash, which also covers keys beside their space. The root
 // of the space is enough for that prefix, while the client may read those other keys.
 func ShowsRange(t *Table, nodes *tree.Tree, who []sdk.Identity, root sdk.KeyRoot, span sdk.KeySpan) bool {
 	lists := func(path string) bool {

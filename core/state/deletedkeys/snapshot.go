@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// A saved table begins with its length, as 8 bytes in big-endian order. Numbers are varints, and a text or a list follows its
+// A saved table begins with its length, as 8 big-endian bytes. Numbers are varints, and a text or a list follows its
 // length.
 //
 //	table     list of roots
