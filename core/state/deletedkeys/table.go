@@ -15,7 +15,7 @@ import (
 
 const (
 	// MaxBytes limits the memory of the records of all roots.
-	MaxBytes = 4 << 20
+	MaxBytes = 2 << 20
 	// recordBytes is the memory of a record beside its path and its ACL.
 	recordBytes = 160
 	// maxMerged limits the ACLs of one root's merged records. Further ACLs become unknown.
