@@ -47,6 +47,11 @@ func readsOfModule(given Reads, declared *sdk.Declaration) Reads {
 	return Reads(declared.Reads)
 }
 
+// HasOldDefaultReads reports whether a rule may give its module no reads only because that was the default of 0.10.0.
+func (r *Rule) HasOldDefaultReads() bool {
+	return r.Module != "" && r.Reads == ReadsNone && !r.ReadsChosen
+}
+
 // hasKind reports whether the rule judges a kind of write. A module sees only the kinds that it declares. Until it is
 // loaded, the rule's own kinds count.
 func (r *Rule) hasKind(kind string) bool {

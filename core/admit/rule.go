@@ -90,6 +90,9 @@ type Rule struct {
 	// The raise to feature level 8 adds this key to the stored rules whose verdicts would change. Authors do not write it.
 	Level7Reads bool `json:"level7_reads,omitempty"`
 
+	// From feature level 9 on, the commands add this key if the author gives a module no reads. See [Rule.HasOldDefaultReads].
+	ReadsChosen bool `json:"reads_chosen,omitempty"`
+
 	globs    []sdk.Glob
 	excluded exclusions
 	inForce  *loading // the validator of a rule in force, whose module can declare its kinds

@@ -154,6 +154,9 @@ func (r *active) tellModule(status *RuleStatus) {
 		return
 	}
 	weak := r.weakness()
+	if r.HasOldDefaultReads() && r.declaration() == nil && (weak.text == "" || weak.accepted) {
+		weak = weakReport{text: "reads: its module has no declaration, and does not get the old node", upgradable: true}
+	}
 	status.Weak, status.Upgradable, status.Accepted = weak.text, weak.upgradable, weak.accepted
 	if v, ok := r.validator.(sized); ok {
 		status.Instances, status.Memory = v.Instances()

@@ -38,7 +38,7 @@ async function readRule(name) {
   return { mode: "enforce", ...JSON.parse(data), name, schema: indent(schema) ?? schema, mzxid: stat.mzxid, data };
 }
 
-const hiddenKeys = ["before", "previous", "edition", "strict", "level7_reads"]; // the server sets them
+const hiddenKeys = ["before", "previous", "edition", "strict", "level7_reads", "reads_chosen"]; // the server sets them
 
 /** Returns the keys of a stored rule that its author has set, with their values as JSON. @param {string} data */
 function keysOf(data) {

@@ -10,7 +10,7 @@ import (
 
 // HiddenKeys removes the keys with which the stored format tells a new rule from the rules that keep earlier verdicts.
 // Authors do not see them. core/admit/DESIGN.md describes them.
-var HiddenKeys = Edits{"edition": nil, "strict": nil, "level7_reads": nil}
+var HiddenKeys = Edits{"edition": nil, "strict": nil, "level7_reads": nil, "reads_chosen": nil}
 
 // Renew gives a rule the meaning of every new rule.
 func Renew(r *admit.Rule) {
@@ -44,7 +44,7 @@ func hiddenKeysOf(r *admit.Rule) Edits {
 
 // ForAuthor returns the rule without the hidden keys, also in the rule before it.
 func (r Named) ForAuthor() Named {
-	r.Edition, r.Strict, r.Level7Reads = 0, false, false
+	r.Edition, r.Strict, r.Level7Reads, r.ReadsChosen = 0, false, false, false
 	if before, err := HiddenKeys.Apply(r.Before); err == nil {
 		r.Before = before
 	}

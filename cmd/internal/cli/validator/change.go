@@ -42,7 +42,12 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			case strict:
 				wanted["strict"] = rules.TrueOrNil(true)
 			case len(wanted)+len(exclude) == 0 && v.Edition == 0:
-				if r, err := rules.Read(ctx, c, name); err == nil && rules.IsRenewed(r.Rule) {
+				r, err := rules.Read(ctx, c, name)
+				if err == nil && r.HasOldDefaultReads() {
+					wanted["reads"] = defaultReads(ctx, c)
+					break
+				}
+				if err == nil && rules.IsRenewed(r.Rule) {
 					return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 				}
 				v.Renews = true

@@ -200,14 +200,23 @@ func spelledOut(ctx context.Context, c *client.Client, r admit.Rule, m *rules.Mo
 	return keys, local.close()
 }
 
-// spellOut adds the keys of spelledOut to a rule.
+// spellOut adds the keys of spelledOut to a rule. If it needs none, no member refuses the key that records the author's reads.
 func spellOut(ctx context.Context, c *client.Client, r *admit.Rule, m *rules.Module) error {
 	keys, err := spelledOut(ctx, c, *r, m)
 	if err != nil {
 		return err
 	}
+	r.ReadsChosen = m != nil && keys == nil && r.Reads == admit.ReadsNone
 	data, _ := json.Marshal(keys) // they are JSON
 	return json.Unmarshal(data, r)
+}
+
+// defaultReads returns the value of the key reads with which a module sees what it sees under a new rule.
+func defaultReads(ctx context.Context, c *client.Client) json.RawMessage {
+	if describe(ctx, c).Level.Has(feature.Declarations) {
+		return nil
+	}
+	return rules.Quote(string(admit.ReadsTree))
 }
 
 // fitToModule adds the edits that the installed rule needs when an upgrade gives it a module, which is nil otherwise.
