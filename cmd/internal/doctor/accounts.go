@@ -16,6 +16,8 @@ type Accounts struct {
 	Hidden Users `json:"hidden,omitzero"`  // the users of the configuration that have the name of an account
 	Hashed Users `json:"hashed,omitzero"`  // see core.Node.HashedUsers
 
+	ReadableRoot bool `json:"readable_root,omitempty"` // the ACL of / lets everyone read; the last release does not say
+
 	Holders   core.Holders `json:"holders,omitzero"`
 	NearLimit []usage.Use  `json:"near_limit,omitzero"`
 
@@ -48,6 +50,12 @@ func (u Users) String() string {
 	}
 }
 
+// ReadableRoot is the finding for a cluster with accounts whose root is not closed.
+var ReadableRoot = Finding{
+	Check: "root", State: Warning, Help: "grove setacl --close-root --dry-run",
+	Text: "every account can read /, and the nodes that inherit its ACL",
+}
+
 // checkAccounts reports passwords that work longer than their owners expect, and a cluster that nobody can manage. It says
 // nothing about a cluster that has neither accounts nor such passwords.
 func checkAccounts(found *Findings, probes []Probe) {
@@ -63,6 +71,7 @@ func checkAccounts(found *Findings, probes []Probe) {
 				"%s: accounts hide users of the configuration, whose passwords return if the accounts are removed: %v", probes[i].ID, a.Hidden)
 		}
 		uses = append(uses, a.NearLimit...)
+		cluster.ReadableRoot = cluster.ReadableRoot || a.ReadableRoot
 		if a.Holders.Data >= cluster.Holders.Data {
 			cluster.Holders = a.Holders
 		}
@@ -70,6 +79,9 @@ func checkAccounts(found *Findings, probes []Probe) {
 			cluster.Hashed = a.Hashed
 		}
 		cluster.Count, cluster.Admins, cluster.Super = max(cluster.Count, a.Count), max(cluster.Admins, a.Admins), cluster.Super || a.Super
+	}
+	if cluster.Count > 0 && cluster.ReadableRoot {
+		*found = append(*found, ReadableRoot)
 	}
 	checkTokens(found, probes)
 	checkUses(found, uses)

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/cmd/internal/access/clientcerts"
+	"github.com/grove-coordination/grove/cmd/internal/access/own"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
@@ -75,7 +76,7 @@ func examineAccounts(node *core.Node, known *credentials.Store, uses *ledger.Led
 	counts := node.AccountCounts()
 	hidden := slices.DeleteFunc(known.Current().Names(), func(user string) bool { return !isAccount(node, user) })
 	return doctor.Accounts{
-		Count: counts.Accounts, Admins: counts.Admins, Super: known.HasSuper(),
+		Count: counts.Accounts, Admins: counts.Admins, Super: known.HasSuper(), ReadableRoot: own.IsReadable(node.ACL("/")),
 		Hidden: doctor.SomeUsers(hidden), Hashed: doctor.SomeUsers(node.HashedUsers()), Holders: core.FindHolders(node),
 		NearLimit: append([]usage.Use{}, uses.NearLimit()...), Expiring: doctor.FirstTokens(core.ExpiringTokens(node)),
 	}

@@ -26,7 +26,7 @@ func WithACL(ctx context.Context, k Client, write func(acl []sdk.ACL) error) err
 		return err
 	}
 	others := sdk.ACL{Identity: sdk.Anyone}
-	if slices.ContainsFunc(root, anyoneReads) {
+	if IsReadable(root) {
 		others.Perms = sdk.PermRead
 	}
 	creator := sdk.ACL{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}
@@ -70,6 +70,9 @@ func Open(ctx context.Context, k Client, paths ...string) (string, error) {
 
 // IsOpen reports whether an ACL lets every client do more than read.
 func IsOpen(acl []sdk.ACL) bool { return slices.ContainsFunc(acl, anyoneChanges) }
+
+// IsReadable reports whether an ACL lets every client read.
+func IsReadable(acl []sdk.ACL) bool { return slices.ContainsFunc(acl, anyoneReads) }
 
 func anyoneChanges(entry sdk.ACL) bool {
 	return entry.Identity == sdk.Anyone && entry.Perms&^sdk.PermRead != 0

@@ -50,22 +50,32 @@ func getACLCommand(env *cli.Env) *cobra.Command {
 }
 
 func setACLCommand(env *cli.Env) *cobra.Command {
-	var withStat, recursive bool
+	var withStat, recursive, closesRoot, dryRun bool
 	var version int32
 	var acl []sdk.ACL
 	cmd := &cobra.Command{
-		Use:     "setacl PATH ACL",
+		Use:     "setacl PATH ACL | --close-root",
 		Aliases: []string{"setAcl"},
-		Short:   "Replace the ACL of a node",
+		Short:   "Replace the ACL of a node, or close a root that every user can read",
 		Long: "Replace the ACL of a node. With --recursive, also replace the ACLs of the nodes below it. The command then\n" +
-			"continues after a node that it may not change, names each such node, and exits with status 1.\n\n" + aclHelp,
+			"continues after a node that it may not change, names each such node, and exits with status 1.\n\n" + aclHelp +
+			"\n\n" + closeRootHelp,
 		Args: func(cmd *cobra.Command, args []string) error {
+			if closesRoot {
+				return cli.RangeArgs(0, 0)(cmd, args)
+			}
 			if len(args) > 2 && strings.Contains(args[2], ":") {
 				return fmt.Errorf("usage: %s; join the entries of the ACL with commas, and without spaces", cmd.UseLine())
 			}
 			return cli.RangeArgs(2, 2)(cmd, args)
 		},
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
+			if closesRoot {
+				return nil
+			}
+			if dryRun {
+				return errors.New("setacl: --dry-run needs --close-root")
+			}
 			if recursive && version != sdk.AnyVersion {
 				return errors.New("setacl: --recursive and --version cannot be used together")
 			}
@@ -73,6 +83,9 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 			return err
 		},
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			if closesRoot {
+				return closeRoot(ctx, env.Out, c, dryRun)
+			}
 			if recursive {
 				working, err := workingACL(ctx, env.Conn, c, acl, sdk.PermRead|sdk.PermAdmin)
 				if err != nil {
@@ -90,5 +103,10 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 	statFlag(cmd, &withStat)
 	cmd.Flags().Int32VarP(&version, "version", "v", sdk.AnyVersion, "do it only if the ACL of the node has this version (aclVersion); -1: any version")
 	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "change all nodes below it too, not in one transaction; you keep your access until all have the ACL")
+	cmd.Flags().BoolVar(&closesRoot, "close-root", false, "make / private, and the nodes that have inherited its ACL")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "with --close-root: print what would change and who would lose access, and change nothing")
+	for _, other := range []string{"recursive", "version", "stat"} {
+		cmd.MarkFlagsMutuallyExclusive("close-root", other)
+	}
 	return cmd
 }

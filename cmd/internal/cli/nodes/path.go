@@ -21,6 +21,9 @@ func checkPaths(commands ...*cobra.Command) []*cobra.Command {
 		}
 		run := cmd.RunE
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 { // a flag has replaced the arguments
+				return run(cmd, args)
+			}
 			sequential, _ := cmd.Flags().GetBool("sequential") // false for a command without the flag
 			if err := validatePath(args[0], sequential); err != nil {
 				name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
