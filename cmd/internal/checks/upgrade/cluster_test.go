@@ -175,6 +175,15 @@ func votes(leader *server, id string) bool {
 // encrypt gives the nodes certificates for the connections between them.
 func encrypt(t *testing.T, nodes []*server) {
 	t.Helper()
+	certificate, key := selfSigned(t)
+	for _, s := range nodes {
+		s.settings = append(s.settings, "--tls.peer_certificate="+certificate, "--tls.peer_key="+key, "--tls.peer_ca="+certificate)
+	}
+}
+
+// selfSigned returns the files of a certificate for 127.0.0.1 that is its own CA.
+func selfSigned(t *testing.T) (certificateFile, keyFile string) {
+	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -198,8 +207,5 @@ func encrypt(t *testing.T, nodes []*server) {
 			t.Fatal(err)
 		}
 	}
-	for _, s := range nodes {
-		s.settings = append(s.settings, "--tls.peer_certificate="+filepath.Join(dir, "cert.pem"), "--tls.peer_key="+filepath.Join(dir, "key.pem"),
-			"--tls.peer_ca="+filepath.Join(dir, "cert.pem"))
-	}
+	return filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 }

@@ -27,6 +27,8 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 		Use: "doctor", Short: "Diagnose a running cluster, a configuration file, or the data directory of a stopped member", Args: cli.RangeArgs(0, 0),
 		Long: "Check the cluster of the server at --server, and print a line for each check: what is wrong, and a command that shows more\n" +
 			"or helps. With --config, check the settings of a server instead, and with --data the data directory of a stopped one.\n\n" +
+			"Until you confirm the upgrade to this release, the command also names the steps that the upgrade needs. Run it as an\n" +
+			"administrator, before you upgrade the first member.\n\n" +
 			surveyHelp + "\n\n" +
 			"Exit status: 0 all is well, 3 there are warnings, 4 there is a problem, 1 the checks could not be made, 2 wrong usage.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -35,7 +37,7 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 			case file != "":
 				doctor.CheckConfig(&found, file, func(c config.Config) error { return server.Check(cmd.Context(), c, nil) })
 			case data == "":
-				if _, _, err := checkCluster(cmd.Context(), env, &found); err != nil {
+				if _, err := diagnose(cmd.Context(), env, &found); err != nil {
 					if len(found) > 0 { // the command's own certificate may be the cause
 						_ = printFindings(env.Out, found) // err matters more
 					}
@@ -65,11 +67,14 @@ func printFindings(out *cli.Output, found doctor.Findings) error {
 	}
 	table := tabwriter.NewWriter(out.Stdout, 0, 0, 2, ' ', 0)
 	for _, f := range found {
-		line := f.State + "\t" + f.Check + "\t" + f.Text
-		if f.Help != "" {
-			line += ": " + f.Help
-		}
-		fmt.Fprintln(table, cli.Escape(out.Stdout, line))
+		fmt.Fprintln(table, cli.Escape(out.Stdout, f.State+"\t"+f.Check+"\t"+withHelp(f)))
 	}
 	return table.Flush()
+}
+
+func withHelp(f doctor.Finding) string {
+	if f.Help == "" {
+		return f.Text
+	}
+	return f.Text + ": " + f.Help
 }

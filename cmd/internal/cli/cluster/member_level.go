@@ -17,18 +17,26 @@ import (
 )
 
 func memberUpgradeCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
+	var force bool
+	cmd := &cobra.Command{
 		Use: "upgrade", Short: "Confirm an upgrade, which enables the features of the new release", Args: cli.RangeArgs(0, 0),
 		Long: "Confirm an upgrade after you have upgraded every member. Until then, the cluster writes only data that the previous\n" +
 			"release can read, so you can roll back. Afterwards you cannot. The command raises the feature level, which is the\n" +
 			"version of the cluster's data format, to the highest level that every member supports.\n\n" +
-			"The exit status is 1 if a member prevents the upgrade, because it runs an older release or does not answer.",
+			"The command first runs the checks of 'grove doctor', and prints their warnings. It refuses while a step of the upgrade\n" +
+			"would lock out a client or lose data, or if it cannot check that.\n\n" +
+			"The exit status is 1 after that refusal, and if a member runs an older release or does not answer.",
 		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 			levels, err := fetchFeatureLevels(ctx, env.Conn)
 			if err != nil {
 				return err
 			}
 			if levels.supportedByAll() > levels.Cluster {
+				if !force && levels.supportedByAll() >= int(core.FeatureLevel) { // the checks know only the steps of this release
+					if err := checkBeforeConfirming(ctx, env); err != nil {
+						return err
+					}
+				}
 				if _, _, err := c.Reconfig(ctx, sdk.Reshape{Members: fmt.Sprintf("level=%d", levels.supportedByAll()), Version: -1}); err != nil {
 					return new(memberChange).advise(err)
 				}
@@ -39,6 +47,8 @@ func memberUpgradeCommand(env *cli.Env) *cobra.Command {
 			return env.Out.Print(levels.String(), map[string]any{"level": levels.Cluster, "members": levels.Members})
 		}),
 	}
+	cmd.Flags().BoolVar(&force, "force", false, "confirm without the checks, even if clients are locked out")
+	return cmd
 }
 
 // featureLevels holds the feature level of a cluster and the levels that its members support.

@@ -183,7 +183,7 @@ func (t *restoreTarget) knows(voters []cluster.Member) bool {
 func (t *restoreTarget) refuse(source string, voters []cluster.Member) error {
 	cure := "copy the member's current directory from grove-cluster"
 	if !t.fromInit {
-		cure = "let 'grove init configure' write the file voters ('grove manual upgrade-notes'), and " + cure
+		cure = "let 'grove init configure' write the file voters, and " + cure
 	}
 	return fmt.Errorf("%w: before you start any member, %s, or %s. The files have --members %s, and %s has --members %s",
 		errOtherMembers, cure, sameMembersAdvice, joinMembers(t.lists[len(t.lists)-1]), source, joinMembers(voters))
