@@ -36,7 +36,7 @@ func closed(acl []sdk.ACL) []sdk.ACL {
 type inheritable [][]sdk.ACL
 
 // inheritableFrom returns no ACL for a root that is closed, or that everyone may change. Applications choose the open ACL
-// themselves, so a node with that ACL need not be an heir.
+// themselves, so a node with that ACL need not have inherited it.
 func inheritableFrom(root []sdk.ACL) inheritable {
 	if publicPerms(root) != sdk.PermRead {
 		return nil

@@ -14,10 +14,10 @@ import (
 // Report says what Run has changed, or would change.
 type Report struct {
 	RootWasOpen bool    `json:"root_was_open"`
-	Closed      []Group `json:"closed"` // the heirs
+	Closed      []Group `json:"closed"` // the nodes that have inherited the ACL
 	Public      []Group `json:"public"` // the nodes that everyone can still read, because they have their own ACLs
 
-	// Lost has the permissions that clients lose unless an ACL names them. It is empty if the root has no heirs and no data,
+	// Lost has the permissions that clients lose unless an ACL names them. It is empty if only the root changes, has no data,
 	// and was read-only, because every client can still list the root.
 	Lost     access.Perms `json:"lost"`
 	Accounts []string     `json:"accounts"` // those that lose a permission

@@ -18,7 +18,7 @@ type Client interface {
 	Children(ctx context.Context, path string) ([]string, sdk.Stat, error)
 }
 
-// Run closes the root and its heirs. With dryRun it changes nothing, and returns the same report.
+// Run closes the root, and the nodes that have inherited its ACL. With dryRun it only returns the report.
 func Run(ctx context.Context, c Client, dryRun bool) (*Report, error) {
 	accounts, spaces, err := readUsers(ctx, c)
 	if err != nil {
@@ -53,7 +53,7 @@ func Run(ctx context.Context, c Client, dryRun bool) (*Report, error) {
 	return t.report(accounts), err
 }
 
-// finish closes the root, and then the heirs that clients have created during the first walk.
+// finish closes the root, and then the open nodes that clients have created during the first walk.
 func finish(ctx context.Context, w walker, t *tally, acl []sdk.ACL, stat sdk.Stat) error {
 	err := retry.IfLost(ctx, func() error {
 		now, _, err := w.client.GetACL(ctx, "/")

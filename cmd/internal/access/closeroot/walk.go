@@ -13,9 +13,9 @@ import (
 
 // node holds a node of the walk, and what has happened to it.
 type node struct {
-	path      string
-	belowHeir bool // its parent is the root or an heir
-	amongKeys bool // the ACL of an ancestor names the clients of etcd's port
+	path           string
+	parentInherits bool // its parent is the root, or has inherited its ACL
+	amongKeys      bool // the ACL of an ancestor names the clients of etcd's port
 
 	newACL   []sdk.ACL // nil if the node keeps its ACL
 	isPublic bool      // it keeps an ACL that lets everyone read
@@ -23,7 +23,7 @@ type node struct {
 	children []*node
 }
 
-// walker closes the heirs of the root.
+// walker closes the nodes that have inherited the ACL of the root.
 type walker struct {
 	client      Client
 	inheritable inheritable
@@ -59,15 +59,15 @@ func (w walker) walk(ctx context.Context, visited func(*node)) error {
 	return nil
 }
 
-// visit closes a node if it is an heir, and then lists its children.
+// visit closes a node if it has inherited the ACL, and then lists its children.
 func (w walker) visit(ctx context.Context, n *node) error {
 	acl, stat, err := w.client.GetACL(ctx, n.path)
 	if err != nil {
 		return err
 	}
-	isOpenHeir := n.belowHeir && w.inheritable.has(acl) && stat.Aversion <= n.changesByServer(acl)
-	n.isPublic = !isOpenHeir && publicPerms(acl)&sdk.PermRead != 0
-	if isOpenHeir {
+	inherits := n.parentInherits && w.inheritable.has(acl) && stat.Aversion <= n.changesByServer(acl)
+	n.isPublic = !inherits && publicPerms(acl)&sdk.PermRead != 0
+	if inherits {
 		err = w.close(ctx, n, acl, &stat)
 	}
 	if errors.Is(err, sdk.CodeBadVersion) { // another client has just set the ACL
@@ -76,8 +76,8 @@ func (w walker) visit(ctx context.Context, n *node) error {
 	if err != nil || stat.NumChildren == 0 {
 		return err
 	}
-	isHeir := isOpenHeir || n.belowHeir && w.inheritable.hasClosed(acl)
-	return w.list(ctx, n, isHeir, n.amongKeys || tree.NamesKeyClients(acl))
+	passesOn := inherits || n.parentInherits && w.inheritable.hasClosed(acl)
+	return w.list(ctx, n, passesOn, n.amongKeys || tree.NamesKeyClients(acl))
 }
 
 // changesByServer returns how often a server has set the ACL of a node. The etcd port does so once, to add its entry to
@@ -110,12 +110,12 @@ func (w walker) close(ctx context.Context, n *node, acl []sdk.ACL, stat *sdk.Sta
 	return err
 }
 
-func (w walker) list(ctx context.Context, parent *node, isHeir, amongKeys bool) error {
+func (w walker) list(ctx context.Context, parent *node, passesOn, amongKeys bool) error {
 	names, _, err := w.client.Children(ctx, parent.path)
 	slices.Sort(names)
 	for _, name := range names {
 		if path := sdk.JoinPath(parent.path, name); !slices.Contains(w.skipped, path) {
-			parent.children = append(parent.children, &node{path: path, belowHeir: isHeir, amongKeys: amongKeys})
+			parent.children = append(parent.children, &node{path: path, parentInherits: passesOn, amongKeys: amongKeys})
 		}
 	}
 	return err

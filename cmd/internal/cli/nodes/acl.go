@@ -104,7 +104,7 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().Int32VarP(&version, "version", "v", sdk.AnyVersion, "do it only if the ACL of the node has this version (aclVersion); -1: any version")
 	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "change all nodes below it too, not in one transaction; you keep your access until all have the ACL")
 	cmd.Flags().BoolVar(&closesRoot, "close-root", false, "make / private, and the nodes that have inherited its ACL")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "with --close-root: print what would change and who would lose access, and change nothing")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "with --close-root: print the changes and the accounts that would lose access, and change nothing")
 	for _, other := range []string{"recursive", "version", "stat"} {
 		cmd.MarkFlagsMutuallyExclusive("close-root", other)
 	}
