@@ -32,7 +32,7 @@ func diagnose(ctx context.Context, env *cli.Env, found *doctor.Findings) (blocke
 	return result.Blocked, nil
 }
 
-// checkBeforeConfirming prints the warnings and problems of 'grove doctor', and returns an error if the upgrade needs a step.
+// checkBeforeConfirming prints the warnings and problems of 'grove doctor', and fails if the upgrade needs a step.
 func checkBeforeConfirming(ctx context.Context, env *cli.Env) error {
 	defer timeout.Pause(ctx)()
 	var found doctor.Findings

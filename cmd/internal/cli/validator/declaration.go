@@ -200,7 +200,7 @@ func spelledOut(ctx context.Context, c *client.Client, r admit.Rule, m *rules.Mo
 	return keys, local.close()
 }
 
-// spellOut adds the keys of spelledOut to a rule. If it needs none, no member refuses the key that records the author's reads.
+// spellOut adds the keys of spelledOut to a rule. If it needs none, all members know the key reads_chosen.
 func spellOut(ctx context.Context, c *client.Client, r *admit.Rule, m *rules.Module) error {
 	keys, err := spelledOut(ctx, c, *r, m)
 	if err != nil {
