@@ -19,5 +19,10 @@
       <artifactId>jnats</artifactId>
       <version>2.26.2</version>
     </dependency>
+    <dependency>
+      <groupId>org.pcollections</groupId>
+      <artifactId>pcollections</artifactId>
+      <version>5.0.0</version>
+    </dependency>
   </dependencies>
 </project>

@@ -9,7 +9,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
-import java.util.TreeMap;
+import org.pcollections.TreePMap;
 
 /** The copy from one snapshot, and the changes that it does not show yet. */
 final class Copy {
@@ -18,16 +18,18 @@ final class Copy {
   private final String prefix;
   private final long snapshotZxid;
   private final Deque<Held> held = new ArrayDeque<>();
+  private TreePMap<String, Data> nodes; // the updates share the entries that have not changed
   private Update latest;
 
   private record Held(long zxid, Change change) {}
 
   /** Begins with the nodes of a snapshot that was requested at the time began. */
-  Copy(String root, SortedMap<String, Data> nodes, long zxid, long began) {
+  Copy(String root, SortedMap<String, Data> snapshot, long zxid, long began) {
     prefix = root.equals("/") ? root : root + "/";
     snapshotZxid = zxid;
+    nodes = TreePMap.from(snapshot);
     List<Change> changes = new ArrayList<>();
-    nodes.forEach((path, data) -> changes.add(new Change(Kind.CREATED, path, data)));
+    snapshot.forEach((path, data) -> changes.add(new Change(Kind.CREATED, path, data)));
     latest = new Update(true, changes, nodes, zxid, began);
   }
 
@@ -54,7 +56,8 @@ final class Copy {
       changes.add(held.remove().change);
     }
     if (!changes.isEmpty()) {
-      latest = new Update(false, changes, nodesAfter(changes), zxid, latest.confirmed());
+      changes.forEach(this::apply);
+      latest = new Update(false, changes, nodes, zxid, latest.confirmed());
     }
     if (reply.flag("current")) {
       latest.confirm(began);
@@ -62,16 +65,8 @@ final class Copy {
     return !changes.isEmpty();
   }
 
-  private SortedMap<String, Data> nodesAfter(List<Change> changes) {
-    SortedMap<String, Data> nodes = new TreeMap<>(latest.nodes());
-    for (Change change : changes) {
-      if (change.kind() == Kind.DELETED) {
-        nodes.remove(change.path());
-      } else {
-        nodes.put(change.path(), change.data());
-      }
-    }
-    return nodes;
+  private void apply(Change change) {
+    nodes = change.kind() == Kind.DELETED ? nodes.minus(change.path()) : nodes.plus(change.path(), change.data());
   }
 
   /** Keeps the change in a message, if it concerns the copy. */

@@ -102,8 +102,8 @@ public final class GroveConnection implements AutoCloseable {
    * the reply. The values of both maps are strings, numbers, booleans, lists and maps. Whole numbers of a reply are longs.
    *
    * @param name the last part of the subject, such as {@code get} or {@code set}
-   * @throws RefusedException if the reply is an error, or the login is wrong or revoked
-   * @throws IOException if no reply has arrived; a write may have been applied then
+   * @throws RefusedException if Grove has refused the request, or the login is wrong or revoked
+   * @throws IOException if no reply has arrived, or the member has lost its leader; a write may have been applied then
    */
   public Map<String, Object> request(String name, Map<String, ?> fields) throws IOException, InterruptedException {
     link.awaitSession(Service.TIMEOUT);

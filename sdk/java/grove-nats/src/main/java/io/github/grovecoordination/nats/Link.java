@@ -64,7 +64,7 @@ final class Link {
   private void visit(URI member) throws InterruptedException {
     Login login = Login.NONE;
     try {
-      login = logins.read();
+      login = readLogin();
       Session opened = dialer.dial(member, login);
       try {
         hold(opened, member);
@@ -78,9 +78,20 @@ final class Link {
       awaitOtherLogin(login);
     } catch (IOException e) {
       fail(e.getMessage());
-    } catch (RuntimeException e) { // of jnats or of the program's options; the link must outlive it
+    } catch (RuntimeException | Error e) { // of jnats or of the program's options; the link must outlive it
       fail("cannot connect to " + Servers.address(member) + ": " + e);
     }
+  }
+
+  /** Returns the current login, and forgets the refusal of an earlier login. */
+  private Login readLogin() throws IOException {
+    Login login = logins.read();
+    synchronized (this) {
+      if (refusal != null && !refusal.login.equals(login)) {
+        refusal = null;
+      }
+    }
+    return login;
   }
 
   /** Offers a session until it ends, its member hangs, or the link is closed. */
@@ -131,10 +142,7 @@ final class Link {
   private void awaitOtherLogin(Login refused) throws InterruptedException {
     for (long step = 0; step < REFUSAL_PAUSE.dividedBy(LONGEST_PAUSE); step++) {
       try {
-        if (!logins.read().equals(refused)) {
-          synchronized (this) {
-            refusal = null;
-          }
+        if (!readLogin().equals(refused)) {
           return;
         }
       } catch (IOException e) {

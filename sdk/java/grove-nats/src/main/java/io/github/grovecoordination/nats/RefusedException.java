@@ -5,6 +5,7 @@ import java.util.Set;
 
 /** Grove has refused the login or a request. */
 public final class RefusedException extends IOException {
+  static final int CONNECTION_LOSS = -4;
   static final int AUTH_FAILED = -115;
 
   private static final long serialVersionUID = 1;

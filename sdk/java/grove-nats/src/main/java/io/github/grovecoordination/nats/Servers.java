@@ -8,6 +8,8 @@ import java.util.List;
 
 /** The URLs that a connection tries in turn: those of the program, and those that the last member has advertised. */
 final class Servers {
+  private static final List<String> SCHEMES = List.of("tls", "nats");
+
   private final List<URI> given;
   private final Options options;
   private final List<URI> turns = new ArrayList<>();
@@ -15,6 +17,11 @@ final class Servers {
   Servers(Options options) {
     this.options = options;
     given = options.getServers();
+    for (URI url : given) {
+      if (!SCHEMES.contains(url.getScheme())) { // with the other schemes, jnats would not verify the member's certificate
+        throw new IllegalArgumentException("the URL of " + address(url) + " must begin with tls:// or nats://");
+      }
+    }
     turns.addAll(given);
     shuffle();
   }

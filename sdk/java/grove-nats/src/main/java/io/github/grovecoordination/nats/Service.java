@@ -33,6 +33,9 @@ record Service(Link link, String prefix) {
       session.end(); // the file may have a new login
       throw new IOException(error.text("text"));
     }
+    if (error.number("code") == RefusedException.CONNECTION_LOSS) { // a write may have been applied
+      throw new IOException(error.text("text"));
+    }
     throw new RefusedException((int) error.number("code"), error.text("text"));
   }
 

@@ -17,6 +17,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterAll;
@@ -117,6 +118,19 @@ class GroveConnectionIT {
     try (GroveConnection grove = asAdmin("127.0.0.1").caFile(ca).connect()) {
       await(() -> grove.failure().orElseThrow().contains("SSLHandshakeException"));
       Files.copy(member.adminFile("ca.pem"), ca, StandardCopyOption.REPLACE_EXISTING);
+      assertTrue(grove.awaitConnected(PATIENCE), grove.failure().toString());
+    }
+  }
+
+  @Test
+  void theConnectionOutlivesAnError() throws Exception {
+    AtomicInteger calls = new AtomicInteger();
+    GroveConnection.Builder builder = asAdmin("127.0.0.1").options(options -> {
+      if (calls.incrementAndGet() == 2) { // the first call only checks the settings
+        throw new OutOfMemoryError();
+      }
+    });
+    try (GroveConnection grove = builder.connect()) {
       assertTrue(grove.awaitConnected(PATIENCE), grove.failure().toString());
     }
   }

@@ -48,6 +48,15 @@ class SettingsTest {
   }
 
   @Test
+  void aUrlCannotAvoidTheCheckOfTheCertificate() {
+    for (String scheme : List.of("ws", "wss", "opentls")) {
+      GroveConnection.Builder builder = GroveConnection.to(scheme + "://ann:secret@127.0.0.1:1");
+      String failure = assertThrows(IllegalArgumentException.class, builder::connect).getMessage();
+      assertEquals("the URL of 127.0.0.1:1 must begin with tls:// or nats://", failure);
+    }
+  }
+
+  @Test
   void aSubscriptionNeedsANameAndAbsolutePaths() {
     assertEquals(List.of("/", "/a", "/b c"), Subscription.of("name", "/b c", "/a", "/", "/a").paths());
     for (String name : List.of("", "a.b", "a b", "a*", "a/b", "x".repeat(256))) {
