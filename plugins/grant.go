@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -22,7 +23,7 @@ type Grant struct {
 }
 
 // plainGrants are the grants that are one word. ParseGrant explains them.
-var plainGrants = []string{"leases", "tokens", "streams", "backup", "leader", "reconfig"}
+var plainGrants = []string{"leases", "reports", "tokens", "streams", "backup", "leader", "reconfig"}
 
 // ParseGrant reads the words of a configuration:
 //
@@ -35,6 +36,7 @@ var plainGrants = []string{"leases", "tokens", "streams", "backup", "leader", "r
 //	as:world:anyone  act without a login, although the server requires one
 //	as:keys        let the clients of a root that it may write manage users and roles of their own, as etcd's do
 //	leases         grant, renew, revoke and read leases, as far as its clients may; a lease may hold nodes at any path
+//	reports        like leases, but it attaches only the reports of hosts, and needs no grant write for them
 //	tokens         make a token for a client that has logged in, which ends with that client's password
 //	streams        list the streams of accounts, read for them, add that of a client's token, and remove idle ones
 //	backup         read a backup, as far as its clients may
@@ -127,7 +129,12 @@ func (g Grant) mayBe(id sdk.Identity) bool {
 
 // op is OK for an operation that is granted, and what to answer for one that is not.
 func (g Grant) op(op *sdk.Op) sdk.Code {
-	if op.Who != (sdk.Identity{}) && !g.mayBe(op.Who) || op.Lease > 0 && !g.mayLease() {
+	switch {
+	case op.Who != (sdk.Identity{}) && !g.mayBe(op.Who):
+		return sdk.CodeNoAuth
+	case g.has("reports") && keepsReport(op):
+		return sdk.OK
+	case op.Lease > 0 && !g.mayLease():
 		return sdk.CodeNoAuth
 	}
 	info := op.Kind.Info()
@@ -158,6 +165,19 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 		return sdk.OK // it concerns the client's own session, and a credential speaks for itself
 	}
 	return sdk.CodeUnimplemented
+}
+
+// keepsReport reports whether an operation writes the report of a host, or handles its lease. The name of a report ends with
+// its lease, so the operation cannot replace other data.
+func keepsReport(op *sdk.Op) bool {
+	switch op.Kind {
+	case sdk.OpGrantLease, sdk.OpRenewLease, sdk.OpRevokeLease:
+		return true
+	case sdk.OpPut:
+		named := op.Lease > 0 && strings.HasSuffix(op.Path, "@"+strconv.FormatInt(op.Lease, 16))
+		return named && op.Mode == sdk.ModePersistent && op.Parents == sdk.ModeContainer && !sdk.Below(op.Path, sdk.GroveRoot)
+	}
+	return false
 }
 
 // keys judges a transaction on keys. Its comparisons and gets ignore ACLs, as the feed does.

@@ -101,6 +101,27 @@ func TestGrantOfOperations(t *testing.T) {
 	}
 }
 
+func TestGrantOfReportsWritesNothingElse(t *testing.T) {
+	reports := grant(t, "reports")
+	for _, test := range []struct {
+		op   sdk.Op
+		want sdk.Code
+	}{
+		{sdk.Op{Kind: sdk.OpGrantLease}, sdk.OK},
+		{sdk.Op{Kind: sdk.OpRenewLease, Lease: 31}, sdk.OK},
+		{sdk.Op{Kind: sdk.OpPut, Path: "/hosts/web@1f", Lease: 31, Parents: sdk.ModeContainer}, sdk.OK},
+		{sdk.Op{Kind: sdk.OpPut, Path: "/hosts/web@1f", Lease: 31}, sdk.CodeNoAuth}, // as the request multi can send it
+		{sdk.Op{Kind: sdk.OpPut, Path: "/hosts/web@1f", Lease: 32, Parents: sdk.ModeContainer}, sdk.CodeNoAuth},
+		{sdk.Op{Kind: sdk.OpPut, Path: "/hosts/web@0", Parents: sdk.ModeContainer}, sdk.CodeNoAuth},
+		{sdk.Op{Kind: sdk.OpPut, Path: "/grove/web@1f", Lease: 31, Parents: sdk.ModeContainer}, sdk.CodeNoAuth},
+		{sdk.Op{Kind: sdk.OpSetData, Path: "/hosts/web@1f"}, sdk.CodeNoAuth},
+	} {
+		if got := reports.op(&test.op); got != test.want {
+			t.Errorf("%+v: %v, want %v", test.op, got, test.want)
+		}
+	}
+}
+
 func TestGrantRefusesOtherWords(t *testing.T) {
 	for _, word := range []string{"", "feeds", "read:", "read:a", "write:/a//b", "as", "as:", "feed:a", "feed:", "all", "reconfig:x"} {
 		if _, err := ParseGrant([]string{"read", word}); err == nil || !strings.Contains(err.Error(), "grant") {

@@ -290,6 +290,56 @@ func TestRequestsRunAsTheAccount(t *testing.T) {
 	})
 }
 
+// An account reports without nats.requests and nats.writes. Its report stays while it repeats the request.
+func TestAccountsReportTheirHosts(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openWithoutTeams(t, feed.Limits{})
+		o.addTeam("cy", "green")
+		o.addTeam("ben", "blue")
+		o.serve(nil)
+		cy, lease := o.connect("cy"), "0"
+		changes := subscribe(t, cy, "grove.*.green.hosts.*")
+		report := func(applied int) {
+			body := fmt.Sprintf(`{"group":"/green/hosts","lease":%q,"report":{"name":"web","applied":%d}}`, lease, applied)
+			reply, code := ask(t, cy, "grove-service.report", body)
+			if code != "" {
+				t.Fatal(reply)
+			}
+			lease = fmt.Sprint(reply["lease"])
+		}
+		expect := func(kind, data string) {
+			t.Helper()
+			if m := heard(t, changes); !strings.HasPrefix(m.Subject, "grove."+kind+".green.hosts.web@") || string(m.Data) != data {
+				t.Fatalf("%s %s, want %s %s", m.Subject, m.Data, kind, data)
+			}
+		}
+		for range 10 {
+			report(1)
+			time.Sleep(3 * time.Second)
+		}
+		report(2)
+		expect("created", `{"name":"web","applied":1}`)
+		expect("changed", `{"name":"web","applied":2}`)
+		time.Sleep(20 * time.Second)
+		expect("deleted", "")
+		report(3)
+		expect("created", `{"name":"web","applied":3}`)
+		ask(t, cy, "grove-service.report", fmt.Sprintf(`{"lease":%q,"leave":true}`, lease))
+		report(4)
+		expect("deleted", "")
+		for body, want := range map[string]string{
+			`{"group":"/blue/hosts","report":{"name":"web"}}`:  "no role of cy grants",
+			`{"group":"/green/hosts","report":{"name":"a/b"}}`: "is not a node's name",
+			`{"group":"/green/hosts"}`:                         "an object with a name",
+			`{"report":{"name":"web"}}`:                        "group: ",
+		} {
+			if reply, _ := ask(t, cy, "grove-service.report", body); !strings.Contains(fmt.Sprint(reply), want) {
+				t.Errorf("%s: %v", body, reply)
+			}
+		}
+	})
+}
+
 // A program that moves from a NATS user to an account keeps the stream, the bucket and the status.
 func TestAccountsReachWhatIsShared(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {

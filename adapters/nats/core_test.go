@@ -357,7 +357,7 @@ func (o *teams) serve(settings map[string]any) {
 	o.t.Helper()
 	all := map[string]any{"store_dir": o.t.TempDir(), "listen": "127.0.0.1:0"}
 	maps.Copy(all, settings)
-	o.adapter = start(o.t, o.node, []string{"feed", "read", "write:/red/**", "write:/blue/**", "as:ip", "streams"}, all)
+	o.adapter = start(o.t, o.node, []string{"feed", "read", "write:/red/**", "write:/blue/**", "as:ip", "streams", "reports"}, all)
 	await(o.t, "adapter publishes", o.adapter.publishes)
 	o.url, _ = o.adapter.Ready()
 }

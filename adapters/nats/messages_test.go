@@ -174,6 +174,13 @@ func TestAsyncAPIDescribesRealMessages(t *testing.T) {
 				}
 				d.check(name+"Reply", reply.Header, reply.Data)
 			}
+			report := []byte(`{"group":"/red/hosts","lease":"0","report":{"name":"web"}}`)
+			d.check("reportRequest", nil, report)
+			reply, err = ann.Request("ask.report", report, patience)
+			if err != nil || reply.Header.Get("Nats-Service-Error") != "" {
+				t.Fatalf("report: %+v, %v", reply, err)
+			}
+			d.check("reportReply", reply.Header, reply.Data)
 			for name := range d.Channels {
 				if !d.seen[name] {
 					t.Errorf("the channel %s had no message", name)

@@ -31,9 +31,9 @@ const natsName = "nats"
 const natsKeyPurpose = "nats store"
 
 // natsGrant lets the NATS frontend follow the change log, read the tree after a gap, hold the node that names the member
-// that publishes, log clients in by their addresses, and fill the streams of accounts.
+// that publishes, log clients in by their addresses, fill the streams of accounts, and write the reports of their hosts.
 var natsGrant = []string{
-	"feed", "read", "write:/grove", "write:/grove/frontends", natsOwnNodes, natsIdentity, anonymousGrant, "as:ip", "streams",
+	"feed", "read", "write:/grove", "write:/grove/frontends", natsOwnNodes, natsIdentity, anonymousGrant, "as:ip", "streams", "reports",
 }
 
 // The grants with which a NATS frontend writes its own nodes, and closes them to clients.

@@ -42,7 +42,7 @@ func (c Config) endpoints() (names []string) {
 	if c.Service == "" {
 		return nil
 	}
-	names = []string{"status", "next", "follow", "consumers", "consumer.list", "consumer.remove", "consumer.seek"}
+	names = []string{"status", "next", "follow", "report", "consumers", "consumer.list", "consumer.remove", "consumer.seek"}
 	if c.Snapshots {
 		names = append(names, "snapshot")
 	}

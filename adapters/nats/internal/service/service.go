@@ -46,7 +46,7 @@ type Config struct {
 	Memory     replies.Memory    // for the replies to get and list
 
 	// OneLogin makes a small service for the clients of one login, which Host adds to the sessions. It leaves the status and
-	// $SRV to the service of all clients.
+	// $SRV to the service of all clients, and also has the endpoint report.
 	OneLogin bool
 }
 
@@ -97,6 +97,9 @@ func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err err
 	if c.Requests {
 		endpoints["get"], endpoints["list"], endpoints["set"] = (*handler).get, (*handler).list, (*handler).set
 		endpoints["delete"], endpoints["multi"] = (*handler).delete, (*handler).multi
+	}
+	if c.OneLogin {
+		endpoints["report"] = (*handler).report
 	}
 	var handlers map[string]nats.MsgHandler
 	if !c.OneLogin {

@@ -223,9 +223,9 @@ func (w *view) startRequests(server *embedded.Server, conn *nats.Conn) error {
 	if err == nil {
 		_, err = conn.Subscribe(w.Service+consumers.ManageSubjects, w.Manager.Handler(w.life, w.consumerViewer))
 	}
-	if err == nil && w.Requests {
+	if err == nil {
 		err = keep(service.Start(w.life, conn, service.Config{
-			Prefix: w.Service, Requests: true, Host: w.host, Visibility: message.ShowAll, OneLogin: true, Memory: w.memory,
+			Prefix: w.Service, Requests: w.Requests, Host: w.host, Visibility: message.ShowAll, OneLogin: true, Memory: w.memory,
 		}))
 	}
 	if err == nil && w.Snapshots != nil {
