@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"net/url"
 	"slices"
 	"strings"
@@ -413,6 +414,68 @@ func TestASessionReadsItsLastRefusalAndTheClusterListsAll(t *testing.T) {
 		}
 		if fmt.Sprint(got) != "[n1/a n1/c n2/d]" || len(all.Missing) > 0 {
 			t.Errorf("%v, missing %v", got, all.Missing)
+		}
+	})
+}
+
+// ownPath returns the path below base at which a client asks about its operation.
+func ownPath(base string, op sdk.Op) string {
+	return fmt.Sprintf("%s%s/crc32-%d", op.Path, base, crc32.ChecksumIEEE(op.Data))
+}
+
+// All threads write before any of them reads, and several write to one node.
+func TestThreadsOfAConnectionReadTheirOwnRefusals(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		awaitLevel(t, n)
+		shared, other := openClient(t, n, sdk.Login{}), openClient(t, n, sdk.Login{})
+		shared.putRule("short", `{"checks": [{"cel": "size(newText) < 3", "message": "not {{ newText }}"}], "paths": ["/*"]}`)
+		write := func(thread int) sdk.Op { return create(fmt.Sprint("/n", thread%5), fmt.Sprint("value", thread/5)) }
+		const threads = 257 // one more than a connection keeps
+		for thread := range threads - 1 {
+			shared.ask(write(thread))
+		}
+		shared.ask(sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{create("/b", "1"), write(threads - 1)}})
+		if m := shared.ask(get(ownPath(sdk.RefusalPath, write(0)))); m.Code != sdk.CodeNoNode {
+			t.Errorf("the oldest refusal is kept: %v %s", m.Code, m.Result.Data)
+		}
+		for thread := 1; thread < threads; thread++ {
+			op := write(thread)
+			got := shared.ask(get(ownPath(sdk.RefusalPath, op))).Result.Data
+			if want := fmt.Sprintf(`"%s: not %s"`, op.Path, op.Data); !strings.Contains(string(got), want) {
+				t.Fatalf("thread %d reads %s, want %s", thread, got, want)
+			}
+		}
+		if m := other.ask(get(ownPath(sdk.RefusalPath, write(1)))); m.Code != sdk.CodeNoNode {
+			t.Errorf("another session reads %s", m.Result.Data)
+		}
+
+		long := func(i int) sdk.Op { return create(fmt.Sprint("/", strings.Repeat("x", 4000), i), "123") }
+		for i := range 70 {
+			shared.ask(long(i))
+		}
+		oldest, newest := shared.ask(get(ownPath(sdk.RefusalPath, long(0)))), shared.ask(get(ownPath(sdk.RefusalPath, long(69))))
+		if oldest.Code != sdk.CodeNoNode || newest.Code != sdk.OK {
+			t.Errorf("of more than 256 KiB of refusals, the oldest gives %v, and the newest %v", oldest.Code, newest.Code)
+		}
+	})
+}
+
+func TestThreadsOfAConnectionReadTheirOwnWarnings(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		awaitLevel(t, n)
+		shared := openClient(t, n, sdk.Login{})
+		shared.putRule("short", `{"checks": [{"cel": "size(newText) < 3", "message": "not {{ newText }}", "warn": true}], "paths": ["/*"]}`)
+		first, second, clean := create("/a", "first"), set("/a", "second"), set("/a", "1")
+		shared.pipeline(first, second, clean)
+		for _, op := range []sdk.Op{first, second} {
+			if got := shared.ask(get(ownPath(sdk.WarningsPath, op))).Result.Data; !strings.Contains(string(got), "not "+string(op.Data)) {
+				t.Errorf("the write of %s has the warnings %s", op.Data, got)
+			}
+		}
+		if m := shared.ask(get(ownPath(sdk.WarningsPath, clean))); m.Code != sdk.CodeNoNode {
+			t.Errorf("a write without a warning has %s", m.Result.Data)
 		}
 	})
 }

@@ -107,6 +107,7 @@ type Stat struct {
 // RefusalPath is where a ZooKeeper client reads why its last write was refused, as the JSON of a [Refusal]. The server
 // answers getData and exists for it, although the tree has no such node. It does so for every path with this ending, so
 // a client with a chroot reads it too. The child with the xid of a recent write has the refusal of that write.
+// NODE/grove/refusal/crc32-N has the last refusal of an operation on NODE whose data has the CRC-32 N, in decimal.
 const RefusalPath = GroveRoot + "/refusal"
 
 // Refusal tells a client which rule refused its write, and why. As an error it wraps its Code.
@@ -133,7 +134,7 @@ func (r *Refusal) Error() string {
 func (r *Refusal) Unwrap() error { return r.Code }
 
 // WarningsPath is where a ZooKeeper client reads the warnings about its last write, as a list of [Warning] in JSON. There is
-// no such node if that write had none. Otherwise it works like [RefusalPath], also with the xid of a recent write.
+// no such node if that write had none. Otherwise it works like [RefusalPath], also with an xid or a checksum.
 const WarningsPath = GroveRoot + "/warnings"
 
 // MaxWarnings is the most warnings that a client gets for one write.

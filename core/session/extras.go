@@ -35,9 +35,15 @@ func (e *extras) size() int {
 
 // takeBack forgets the verdict of a write that was not applied. The rules then start from the client's data again.
 func (e *extras) takeBack(p *pending) {
-	if p.extras = nil; e != nil && e.sent != nil {
-		p.record = e.sent
+	p.record, p.extras = e.sentRecord(p), nil
+}
+
+// sentRecord returns the record of a write with the client's own data.
+func (e *extras) sentRecord(p *pending) []byte {
+	if e != nil && e.sent != nil {
+		return e.sent
 	}
+	return p.record
 }
 
 // dryRunPath is the invalid path of the check that ends the transaction of a dry run. A transaction that fails only there

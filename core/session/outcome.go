@@ -18,6 +18,13 @@ func (s *Served) decide(p *pending, reply sdk.Message, now time.Duration) {
 	s.wakeFrontend()
 }
 
+// refuse answers a write with its rejection. The caller holds the state and mu.
+func (s *Served) refuse(p *pending, op *sdk.Op, rejection *sdk.Rejection) {
+	reply := refused(op, rejection)
+	p.about = subjectsOf(op, &reply.Result)
+	s.decide(p, reply, Elapsed())
+}
+
 // settle only notes the reply. The caller holds mu.
 func (s *Served) settle(p *pending, reply *sdk.Message, now time.Duration) {
 	s.waiting.set(p, decided)
@@ -45,6 +52,9 @@ func (s *Served) Applied(seq uint64, reply sdk.Message) {
 	s.waiting.set(head, decided)
 	s.waiting.untrack(head)
 	head.extras.deliver(head, &reply)
+	if reply.Result.Refusal != nil || len(reply.Result.Warnings) > 0 {
+		head.about = subjectsOf(&decode(head.extras.sentRecord(head)).Op, &reply.Result)
+	}
 	s.decide(head, reply, now)
 	s.rejudger.resume()
 }
@@ -71,8 +81,8 @@ func (s *Served) answerFront() {
 			if p.reply.Zxid == 0 {
 				p.reply.Zxid = s.core.Zxid()
 			}
-			s.refusals.add(p.reply)
-			s.warnings.add(p.reply)
+			s.refusals.add(p.reply, p.about)
+			s.warnings.add(p.reply, p.about)
 			s.put(*p.reply)
 		case answered:
 		default:

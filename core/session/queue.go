@@ -42,6 +42,7 @@ type pending struct {
 	alone  bool            // of a write: the client had all earlier replies when it was submitted
 	stale  int             // of a write: how often it has come back
 	reply  *sdk.Message    // when decided
+	about  []subject       // of a decided write with a refusal or warnings
 	weight int             // about how many bytes it holds, or its answer will
 
 	came, sent time.Duration // by Elapsed: when it was submitted, and, if requests are timed, when a write was given to the log

@@ -143,7 +143,7 @@ func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sd
 			}
 			s.warnings.answer(op, &reply)
 			s.refusals.answer(op, &reply)
-			s.refusals.add(&reply)
+			s.refusals.add(&reply, subjectsOf(op, &reply.Result))
 		}
 	}
 	if (op.Kind == sdk.OpMultiRead || op.Kind.Info().Keeper && op.Kind.Info().Heavy) && int64(size(&reply)) > s.gate.MaxMemory() {

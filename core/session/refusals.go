@@ -4,50 +4,68 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
-	// keptRefusals is the number of refusals that a connection can read.
-	keptRefusals = 64
+	// keptRefusals is the number of refusals that a connection can read. It is above the 200 threads of a Java web server.
+	keptRefusals = 256
+	// keptRefusalBytes limits the paths and reasons of those refusals together.
+	keptRefusalBytes = 256 << 10
 	// maxRefusedPath limits the bytes of a path that a refusal keeps.
 	maxRefusedPath = 4 << 10
 )
 
-// refusals holds the last refusals that a connection was answered with, the newest last. It answers reads of
-// sdk.RefusalPath.
-type refusals []keptRefusal
-
-type keptRefusal struct {
-	xid     uint32 // the frontend for ZooKeeper's protocol puts the xid into the low half of the cookie
-	refusal *sdk.Refusal
+// refusals holds the last refusals that a connection was answered with. It answers reads of sdk.RefusalPath.
+type refusals struct {
+	kept  []keptRefusal // the newest last
+	bytes int
 }
 
+type keptRefusal struct {
+	xid      uint32 // the frontend for ZooKeeper's protocol puts the xid into the low half of the cookie
+	subjects []subject
+	refusal  *sdk.Refusal
+}
+
+func (k keptRefusal) size() int { return len(k.refusal.Path) + len(k.refusal.Reason) }
+
 // add keeps the refusal of a reply, if it has one.
-func (r *refusals) add(reply *sdk.Message) {
+func (r *refusals) add(reply *sdk.Message, subjects []subject) {
 	if reply.Result.Refusal == nil {
 		return
 	}
-	if len(*r) == keptRefusals {
-		*r = slices.Delete(*r, 0, 1)
+	newest := keptRefusal{uint32(reply.Cookie), subjects, reply.Result.Refusal}
+	r.bytes += newest.size()
+	for len(r.kept) == keptRefusals || len(r.kept) > 0 && r.bytes > keptRefusalBytes {
+		r.bytes -= r.kept[0].size()
+		r.kept = slices.Delete(r.kept, 0, 1)
 	}
-	*r = append(*r, keptRefusal{uint32(reply.Cookie), reply.Result.Refusal})
+	r.kept = append(r.kept, newest)
 }
 
-// answer turns the reply that a node does not exist, or needs a role, into the refusal that the read asks for, if there is
-// one.
-func (r refusals) answer(op *sdk.Op, reply *sdk.Message) {
-	if len(r) == 0 || reply.Code != sdk.CodeNoNode && reply.Result.Refusal == nil || op.Kind != sdk.OpGetData && op.Kind != sdk.OpExists {
+// answer replaces the reply that a node does not exist, or needs a role, if the read asks for a refusal. A read that finds
+// none must not count as a refusal itself.
+func (r *refusals) answer(op *sdk.Op, reply *sdk.Message) {
+	if reply.Code != sdk.CodeNoNode && reply.Result.Refusal == nil || op.Kind != sdk.OpGetData && op.Kind != sdk.OpExists {
 		return
 	}
-	refusal := r.find(op.Path)
-	if refusal == nil {
+	matches := selectorOf(op.Path, sdk.RefusalPath)
+	if strings.HasSuffix(op.Path, sdk.RefusalPath) {
+		matches = func(uint32, []subject) bool { return true }
+	}
+	if matches == nil {
 		return
 	}
-	replyWithJSON(op, reply, refusal)
+	for _, kept := range slices.Backward(r.kept) {
+		if matches(kept.xid, kept.subjects) {
+			replyWithJSON(op, reply, kept.refusal)
+			return
+		}
+	}
+	reply.Code, reply.Result = sdk.CodeNoNode, sdk.Result{}
 }
 
 // replyWithJSON answers a getData or an exists as if there were a node with this value.
@@ -57,21 +75,6 @@ func replyWithJSON(op *sdk.Op, reply *sdk.Message, value any) {
 	if op.Kind == sdk.OpGetData {
 		reply.Result.Data = data
 	}
-}
-
-func (r refusals) find(path string) *sdk.Refusal {
-	if strings.HasSuffix(path, sdk.RefusalPath) {
-		return r[len(r)-1].refusal
-	}
-	parent, name := sdk.SplitPath(path)
-	if xid, err := strconv.ParseUint(name, 10, 32); err == nil && strings.HasSuffix(parent, sdk.RefusalPath) {
-		for _, kept := range slices.Backward(r) {
-			if kept.xid == uint32(xid) {
-				return kept.refusal
-			}
-		}
-	}
-	return nil
 }
 
 // explanation returns what the client may learn about the rejection of its write, or nil if the code says everything.

@@ -119,7 +119,7 @@ func (r *rejudger) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict, hel
 	case verdict.Early:
 		p.rests = true
 	case verdict.Refusal != nil:
-		r.s.decide(p, refused(op, verdict.Refusal), Elapsed())
+		r.s.refuse(p, op, verdict.Refusal)
 	case verdict.Answer != nil:
 		r.s.decide(p, *verdict.Answer, Elapsed())
 	case verdict.Last != nil:

@@ -2,7 +2,6 @@ package session
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -18,12 +17,13 @@ type warnings struct {
 }
 
 type warnedWrite struct {
-	xid  uint32 // see keptRefusal
-	list []sdk.Warning
+	xid      uint32 // see keptRefusal
+	subjects []subject
+	list     []sdk.Warning
 }
 
 // add notes the reply to a write.
-func (w *warnings) add(reply *sdk.Message) {
+func (w *warnings) add(reply *sdk.Message, subjects []subject) {
 	if reply.Kind == sdk.OpSync {
 		return
 	}
@@ -33,7 +33,7 @@ func (w *warnings) add(reply *sdk.Message) {
 	if len(w.kept) == keptWarnings {
 		w.kept = slices.Delete(w.kept, 0, 1)
 	}
-	w.kept = append(w.kept, warnedWrite{uint32(reply.Cookie), slices.Clone(reply.Result.Warnings)})
+	w.kept = append(w.kept, warnedWrite{uint32(reply.Cookie), subjects, slices.Clone(reply.Result.Warnings)})
 }
 
 // answer replaces the reply that a node does not exist, or needs a role, if the read asks for warnings. Clients ask after
@@ -58,17 +58,16 @@ func (w *warnings) find(path string) (list []sdk.Warning, asked bool) {
 		}
 		return list, true
 	}
-	parent, name := sdk.SplitPath(path)
-	if !strings.HasSuffix(parent, sdk.WarningsPath) {
+	matches := selectorOf(path, sdk.WarningsPath)
+	if matches == nil {
 		return nil, false
 	}
-	xid, err := strconv.ParseUint(name, 10, 32)
 	for _, kept := range slices.Backward(w.kept) {
-		if err == nil && kept.xid == uint32(xid) {
+		if matches(kept.xid, kept.subjects) {
 			return kept.list, true
 		}
 	}
-	return nil, err == nil
+	return nil, true
 }
 
 // warningsSize returns about how much memory some warnings keep alive.

@@ -83,7 +83,7 @@ func (s *Served) enter(write *pending, aside bool, verdict *Verdict, op *sdk.Op,
 	p := s.waiting.push(*write)
 	switch {
 	case verdict.Refusal != nil:
-		s.decide(p, refused(op, verdict.Refusal), Elapsed())
+		s.refuse(p, op, verdict.Refusal)
 	case aside: // the rejudger judges it
 		s.encode(p, verdict, op, p.record)
 		p.rests = verdict.Early
