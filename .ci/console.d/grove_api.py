@@ -40,13 +40,14 @@ class Api:
     def __init__(self, grove: str, process: subprocess.Popen[bytes], log: pathlib.Path, tls: ssl.SSLContext | None) -> None:
         self.grove, self.process, self.log, self.tls = grove, process, log, tls
 
-    def told(self, pattern: str) -> str:
-        """Returns an address from the server's banner."""
+    def told(self, port: str) -> str:
+        """Returns an address from the line of `grove serve --json`."""
+        pattern = f'"{port}":"([^"]+)"'
         return str(wait(lambda: re.search(pattern, self.log.read_text(encoding="utf8")), self.log.read_text)[1])
 
     @property
     def url(self) -> str:
-        return self.told(r"(https://[\d.:]+)" if self.tls else r"(http://\S+)\s+/v1")
+        return self.told("http")
 
     def restart(self) -> None:
         """Starts a server again that has been killed. Its ports for clients change."""
@@ -56,7 +57,7 @@ class Api:
 
     def command(self, *arguments: str) -> list[str]:
         """Returns a command line of grove for this server."""
-        return [self.grove, "--server", self.told(r"ZooKeeper clients\s+([\d.:]+)"), "--timeout", "1m", *arguments]
+        return [self.grove, "--server", self.told("zookeeper"), "--timeout", "1m", *arguments]
 
     def run(self, *arguments: str) -> str:
         """Runs grove as the superuser, and returns what it prints."""
@@ -108,7 +109,7 @@ class Api:
 def server(grove: str, folder: pathlib.Path, *flags: str, tls: ssl.SSLContext | None = None) -> Iterator[Api]:
     """Runs a server. Later flags replace earlier ones."""
     folder.mkdir()
-    command = [grove, "serve", "--data.dir", str(folder / "data"), "--auth.super", SUPER]
+    command = [grove, "serve", "--json", "--data.dir", str(folder / "data"), "--auth.super", SUPER]
     command += [f"--listen.{name}=127.0.0.1:0" for name in ("zookeeper", "admin", "peer", "http")]
     with (folder / "log").open("w", encoding="utf8") as out:
         process = subprocess.Popen([*command, "--nats.enabled=false", *flags], stdout=out, stderr=out)

@@ -9,7 +9,7 @@ from page import Page
 
 def ask_nats(api: Api, subject: str, body: str = "", login: dict[str, str] | None = None) -> str:
     """Sends one request to the embedded NATS server, and returns the body of the reply."""
-    port = int(api.told(r"nats://127\.0\.0\.1:(\d+)"))
+    port = int(api.told("nats").rpartition(":")[2])
     with socket.create_connection(("127.0.0.1", port), timeout=60) as conn, conn.makefile(encoding="utf8") as lines:
         options = json.dumps({"verbose": False, **(login or {})})
         request = f"CONNECT {options}\r\nSUB _INBOX.a 1\r\nPUB {subject} _INBOX.a {len(body)}\r\n{body}\r\n"

@@ -13,7 +13,7 @@ MARKUP = "<img src=x onerror=alert(1)>"
 
 def etcd(api: Api, route: str, body: dict[str, object]) -> Any:
     """Sends a request of etcd's API."""
-    address = api.told(r"etcd[^/\n]*http://([\d.:]+)")
+    address = api.told("etcd").removeprefix("http://")
     with urllib.request.urlopen(f"http://{address}/v3/{route}", data=json.dumps(body).encode(), timeout=PATIENCE) as answer:
         return json.load(answer)
 

@@ -34,6 +34,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			"  2. the file of --config; without that flag ./koanf.yaml, or else $DEFAULT_GROVE_CONFIG, if it exists\n" +
 			"  3. environment variables: GROVE_LISTEN__ZOOKEEPER is listen.zookeeper (those of the other commands are ignored)\n" +
 			"  4. flags: --listen.zookeeper\n\n" +
+			"With --json, the server prints one line with its addresses when it serves, so a program can start it on port 0.\n" +
 			"'grove manual settings' explains the settings.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -57,6 +58,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			options := server.Options{
 				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.Time, Reload: load, Hangups: hangups, ConfigFile: file,
 				ReloadSocket: reloadsocket.Path(os.Getpid()), ReadySocket: reloadsocket.ReadyPath(), OwnsProcess: out.Stderr == os.Stderr,
+				JSON: out.JSON && cmd.Flags().Changed("json"), // GROVE_JSON is for the other commands
 			}
 			if !isShared {
 				options.VotersFile = config.LastVotersFile(file, cfg.NodeID)
@@ -104,7 +106,7 @@ func catchHangups() <-chan os.Signal {
 // refuseClientFlags returns an error for a flag of other commands, which would have no effect here.
 func refuseClientFlags(cmd *cobra.Command) error {
 	for _, name := range config.ClientFlags {
-		if cmd.Flags().Changed(name) {
+		if name != "json" && cmd.Flags().Changed(name) {
 			return fmt.Errorf("--%s is a flag of the commands that connect to a server: 'grove serve --help' lists those of serve", name)
 		}
 	}

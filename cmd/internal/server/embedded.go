@@ -62,11 +62,8 @@ func Start(ctx context.Context, cfg config.Config, opts Options) (*Embedded, err
 
 // attend is a task of the server. It tells Start when the server serves, and then carries out the program's reloads.
 func (e *Embedded) attend(ctx context.Context, host sdk.Host, d directory, r *reloader) error {
-	e.host, e.directory, e.awaited = host, d, "a leader and a majority of the members"
-	if !poll(ctx, func() bool { status, _ := host.Status(ctx); return status.Serving }) {
-		return nil
-	}
-	if err := e.awaitFrontends(ctx, r.supervisor); err != nil || ctx.Err() != nil {
+	e.host, e.directory = host, d
+	if err := awaitServing(ctx, host, r.supervisor, func(what string) { e.awaited = what }); err != nil || ctx.Err() != nil {
 		return err
 	}
 	close(e.ready)
@@ -80,9 +77,13 @@ func (e *Embedded) attend(ctx context.Context, host sdk.Host, d directory, r *re
 	}
 }
 
-// awaitFrontends waits until all supervised frontends serve, or ctx ends. It returns the error of one that ends. A run that
-// began before the call does not count, because the core may not have served then.
-func (e *Embedded) awaitFrontends(ctx context.Context, supervisor *plugins.Supervisor) (err error) {
+// awaitServing waits until the core and all supervised frontends serve, or ctx ends. It tells awaits what it waits for. It
+// returns the error of a frontend that ends while the core serves.
+func awaitServing(ctx context.Context, host sdk.Host, supervisor *plugins.Supervisor, awaits func(what string)) (err error) {
+	awaits("a leader and a majority of the members")
+	if !poll(ctx, func() bool { status, _ := host.Status(ctx); return status.Serving }) {
+		return nil
+	}
 	select {
 	case <-supervisor.Started():
 	case <-ctx.Done():
@@ -102,28 +103,16 @@ func (e *Embedded) awaitFrontends(ctx context.Context, supervisor *plugins.Super
 				err = fmt.Errorf("frontend %s does not start: %s", p.Name, shortLine(strings.TrimPrefix(p.LastError, "plugin "+p.Name+": ")))
 				return true
 			}
-			all, e.awaited = false, fmt.Sprintf("frontend %s (%s)", p.Name, describePlugin(p))
+			all = false
+			awaits(fmt.Sprintf("frontend %s (%s)", p.Name, describePlugin(p)))
 		}
 		return all
 	})
 	return err
 }
 
-// Addresses holds the addresses of a server. Package embedded explains the fields.
-type Addresses struct{ ZooKeeper, ZooKeeperTLS, Peer, HTTP, Admin, NATS, Etcd string }
-
 // Addresses returns where the server listens.
-func (e *Embedded) Addresses() Addresses {
-	ports, urls := e.directory.ports, e.directory.list().URLs
-	admin := ports.adminAddress()
-	if admin != "" && !ports.adminHasTLS() {
-		admin = "http://" + admin
-	}
-	return Addresses{
-		ZooKeeper: addressOf(ports.zookeeper), ZooKeeperTLS: addressOf(ports.zookeeperTLS), Peer: addressOf(ports.peer),
-		HTTP: urls["http"], Admin: admin, NATS: urls[natsName], Etcd: urls[config.EtcdName],
-	}
-}
+func (e *Embedded) Addresses() Addresses { return e.directory.addresses() }
 
 // FrontendAddress returns where a supervised frontend listens, or "".
 func (e *Embedded) FrontendAddress(name string) string { return e.directory.pluginURL(name) }

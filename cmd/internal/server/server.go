@@ -30,6 +30,9 @@ type Options struct {
 	Version string    // the program's version, which the four-letter words report
 	Built   time.Time // the time of the program's revision, or zero if it is unknown
 
+	// JSON replaces the banner with one line of JSON for a program.
+	JSON bool
+
 	// Now returns the time of the core's wall clock. Nil: time.Now.
 	Now func() time.Time
 
@@ -192,10 +195,15 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		func(ctx context.Context) error { ports.admission.Run(ctx); return nil },
 		func(ctx context.Context) error { recovery.Serve(ctx, cfg.DataDir, backend.node, log); return nil },
 		func(ctx context.Context) error {
-			if opts.embedded != nil {
-				return opts.embedded.attend(ctx, pluginHost{backend.node, frontGuard}, directory{&cfg, ports, supervisor.Status}, reloader)
+			addresses := directory{&cfg, ports, supervisor.Status}
+			switch {
+			case opts.embedded != nil:
+				return opts.embedded.attend(ctx, pluginHost{backend.node, frontGuard}, addresses, reloader)
+			case opts.JSON:
+				addresses.printJSON(ctx, out, backend.node, supervisor)
+			default:
+				banner.print(ctx, &cfg)
 			}
-			banner.print(ctx, &cfg)
 			return nil
 		},
 	))
