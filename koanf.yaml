@@ -59,9 +59,13 @@ cluster:
   join: []
   # With join: become an observer, which serves clients and has no vote.
   observer: false
-  # host:port where clients find this server, with or without TLS, as shown in /zookeeper/config. Empty: that node shows
-  # none, and clients keep the addresses that they have.
+  # host:port where clients find this server, with or without TLS. Commands such as "grove status" show and use it. Empty:
+  # the address of its ZooKeeper port.
   clients: ""
+  # List every member's cluster.clients in /zookeeper/config, as long as at least one member has this key. Curator then
+  # replaces its connect string with these addresses, so it finds new members, but leaves a load balancer. Curator 5.1 also
+  # loses its chroot. Set cluster.clients on all members first.
+  publish_clients: false
   # Clients that may write /zookeeper/config can add and remove members. By default only those of auth.super may.
   reconfig: true
   # Without a quorum, serve clients that accept read-only sessions (canBeReadOnly in ZooKeeper's clients).

@@ -35,8 +35,10 @@ type Config struct {
 	Observer bool             // with Join: without a vote
 	GiveUp   <-chan struct{}  // with Join: closed, Open does not wait any longer to be let in; nil: for 30s
 	JoinTime time.Duration    // how long a reconfiguration waits for a new member; default 30s
-	Clients  string           // host:port where clients find this node, for /zookeeper/config; "": none there
+	Clients  string           // host:port where clients find this node, which all members remember; may be empty
 	Serves   string           // host:port where this node listens for clients, told to those who ask for the members' state
+
+	PublishClients bool // with Clients: /zookeeper/config has the Clients of all members
 
 	VotersFile string // outside Dir: the node notes its voters there, and founds no cluster of one if it names others; "": none
 

@@ -41,7 +41,7 @@ func (c *client) asBoss() *client {
 // A cluster of one grows to two and an observer by reconfiguration, tells everybody so, and shrinks again.
 func TestMembersAreReconfigured(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		first := openNode(t, Config{ID: "n1", Clients: "host1:2181", Super: []sdk.Identity{boss}})
+		first := openNode(t, Config{ID: "n1", Clients: "host1:2181", PublishClients: true, Super: []sdk.Identity{boss}})
 		c := openClient(t, first, sdk.Login{}).asBoss()
 		await(t, "the node has told where it listens", func() bool {
 			return strings.Contains(string(c.ask(sdk.Op{Kind: sdk.OpGetData, Path: fsm.MembersPath}).Result.Data), ":participant;host1:2181\n")
@@ -81,6 +81,28 @@ func TestMembersAreReconfigured(t *testing.T) {
 	})
 }
 
+// Curator would replace its connect string with an address in the member list. Commands still learn the address.
+func TestAddressForClientsIsPublishedOnlyOnRequest(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		dir := t.TempDir()
+		for _, publish := range []bool{false, true, false} {
+			n := openNode(t, Config{ID: "n1", Dir: dir, Clients: "host1:2181", PublishClients: publish})
+			awaitLevel(t, n)
+			await(t, "the node has announced its address", func() bool { return !store.Get(n.store, n.chores.announcer.addressDiffers) })
+			list := store.Get(n.store, func(s *fsm.State) string { return string(s.MemberList().Data) })
+			if strings.Contains(list, ";host1:2181") != publish {
+				t.Errorf("with PublishClients %v, the member list is %q", publish, list)
+			}
+			if status, _ := n.Status(t.Context()); status.Members[0].Clients != "host1:2181" {
+				t.Errorf("with PublishClients %v, the status has %+v", publish, status.Members)
+			}
+			if err := n.Close(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
 // The first release announced where a node listens when cluster.clients was not set. A node without an address for clients
 // withdraws that, and a reconfiguration can give another one.
 func TestAddressForClientsIsWithdrawn(t *testing.T) {
@@ -92,7 +114,7 @@ func TestAddressForClientsIsWithdrawn(t *testing.T) {
 			data, _, _, _ := n.sessions.state.Tree.Get(fsm.MembersPath)
 			return string(data)
 		}
-		first := openNode(t, Config{ID: "n1", Dir: dir, Clients: "127.0.0.1:2181"})
+		first := openNode(t, Config{ID: "n1", Dir: dir, Clients: "127.0.0.1:2181", PublishClients: true})
 		await(t, "the address is there", func() bool { return strings.Contains(config(first), ":participant;127.0.0.1:2181\n") })
 		if err := first.Close(); err != nil {
 			t.Fatal(err)
@@ -122,7 +144,7 @@ func TestJoiningLineIsKept(t *testing.T) {
 		if again := c.reconfig(line, "", m.Result.Stat.Mzxid); again.Code != sdk.OK || !strings.Contains(string(again.Result.Data), "\nserver.2"+says+"\n") {
 			t.Errorf("the same again: %+v", again)
 		}
-		second := openQuiet(t, Config{ID: "n2", Join: []string{peerAddress(first)}, Observer: true, Clients: "host2:2181", PeerListener: l})
+		second := openQuiet(t, Config{ID: "n2", Join: []string{peerAddress(first)}, Observer: true, Clients: "host2:2181", PublishClients: true, PeerListener: l})
 		awaitServing(t, second)
 		await(t, "the observer's own word counts", func() bool {
 			data := c.ask(sdk.Op{Kind: sdk.OpGetData, Path: fsm.MembersPath}).Result.Data
@@ -203,7 +225,7 @@ func TestReconfigurationIsRefused(t *testing.T) {
 // Members are in snapshots: a node that begins with one knows them.
 func TestSnapshotHoldsMembers(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1", Clients: "host1:2181"})
+		n := openNode(t, Config{ID: "n1", Clients: "host1:2181", PublishClients: true})
 		await(t, "the node has told where it listens", func() bool { return !store.Get(n.store, n.chores.announcer.addressDiffers) })
 		synctest.Wait() // a new node writes records itself
 		image, err := machine{n}.Snapshot()

@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core/limits/capacity"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/session/failover"
+	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/core/state/store"
 	"github.com/grove-coordination/grove/core/state/txn"
@@ -104,7 +105,9 @@ func allowedSilence(maxData int) time.Duration {
 // again at the next tick.
 type announcer struct {
 	choreBase
-	address string // Config.Clients
+	address       string // Config.Clients
+	publishes     bool   // Config.PublishClients
+	foundingLevel func() uint64
 }
 
 func (a *announcer) announce() {
@@ -124,9 +127,22 @@ func (a *announcer) announceTerm() {
 // announceAddress tells the cluster where clients reach this server. A server without such an address withdraws the one that
 // it announced before.
 func (a *announcer) announceAddress() {
-	if a.leadership.NotServing() == nil && store.Get(a.store, a.addressDiffers) {
-		_ = a.proposer.try(txn.Txn{Kind: txn.Announce, Clients: a.address})
+	level := a.store.Level()
+	if uint64(level) < a.foundingLevel() { // at the lower level, a new cluster would publish the address for a moment
+		return
 	}
+	if a.leadership.NotServing() != nil || !store.Get(a.store, a.addressDiffers) {
+		return
+	}
+	record := txn.Txn{Kind: txn.Announce, Clients: a.address}
+	if a.publishesAt(level) {
+		record.Kind = txn.Publish
+	}
+	_ = a.proposer.try(record)
+}
+
+func (a *announcer) publishesAt(level feature.Level) bool {
+	return a.publishes && level.Has(feature.PublishedClients)
 }
 
 func (a *announcer) addressDiffers(s *fsm.State) bool {
@@ -137,7 +153,7 @@ func (a *announcer) addressDiffers(s *fsm.State) bool {
 	if a.address == "" {
 		return ok
 	}
-	return announced != a.address
+	return announced != a.address || s.Roster.Publishes(a.id) != a.publishesAt(s.Level)
 }
 
 // Sync implements sdk.Host with raft's read index. Without a leader it waits until ctx ends or an outage begins.

@@ -207,11 +207,12 @@ func (n *Node) wireEnds(state *fsm.State) {
 // wireChores makes the parts that work at intervals.
 func (n *Node) wireChores(ctx context.Context, shared choreBase, claims *claims) {
 	keeper := newGrace(n)
+	foundingLevel := func() uint64 { return n.log.FoundingLevel() } // the log is not open yet
 	n.chores = &chores{
 		cfg: &n.cfg, nudged: make(signal, 1), lapsed: make(signal, 1),
 		leases:    &leasetime.Timer{Propose: n.proposer.TryInTerm, Now: n.cfg.now, Grace: keeper.Current},
 		expirer:   &expirer{choreBase: shared, tick: n.cfg.Tick, tracker: session.NewTracker(), grace: keeper},
-		announcer: &announcer{choreBase: shared, address: n.cfg.Clients},
+		announcer: &announcer{choreBase: shared, address: n.cfg.Clients, publishes: n.cfg.PublishClients, foundingLevel: foundingLevel},
 		sweeper:   &sweeper{choreBase: shared, interval: n.cfg.Sweep, more: make(signal, 1)},
 		trimmer:   &trimmer{choreBase: shared, gate: &n.memory.gate},
 		reserver:  &reserver{choreBase: shared, gate: &n.memory.gate},

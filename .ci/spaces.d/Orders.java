@@ -75,7 +75,7 @@ public class Orders {
   }
 
   static CuratorFramework client(String servers) {
-    CuratorFramework client = CuratorFrameworkFactory.builder().connectString(servers).ensembleTracker(false)
+    CuratorFramework client = CuratorFrameworkFactory.builder().connectString(servers)
         .authorization("digest", ("orders:" + System.getenv("PASSWORD")).getBytes(UTF_8))
         .sessionTimeoutMs(10_000).connectionTimeoutMs(10_000).retryPolicy(new RetryOneTime(100)).build();
     client.getConnectionStateListenable().addListener((c, state) -> {

@@ -94,6 +94,7 @@ type Cluster struct {
 	Compare  time.Duration // time between two comparisons of the members' data; 0 means never
 
 	ElectionTimeout time.Duration // for which the leader may be silent
+	PublishClients  bool          // /zookeeper/config has the members' addresses for clients
 }
 
 // SASL lists the users who can log in by DIGEST-MD5.

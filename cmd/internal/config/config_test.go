@@ -114,7 +114,7 @@ func TestEveryKindOfValue(t *testing.T) {
 	want := Config{
 		NodeID: "n2", DataDir: "/d", MinFree: 1 << 30, Scrub: time.Minute, MemoryLimit: 2 << 30, ClientMemory: 1 << 30, Listen: Listen{ZooKeeper: "0.0.0.0:0", ZooKeeperTLS: ":2281", HTTP: ":80", HTTPTLS: ":443", Admin: "[::1]:80", Peer: ":2888"},
 		Members:  []Member{{"n2", "h2:2888"}},
-		Cluster:  Cluster{Join: []string{"10.0.0.1:2888", "[::1]:2888"}, Observer: true, Clients: "h2:2181", Reconfig: false, ReadOnly: true, Compare: time.Hour, ElectionTimeout: 2 * time.Second},
+		Cluster:  Cluster{Join: []string{"10.0.0.1:2888", "[::1]:2888"}, Observer: true, Clients: "h2:2181", PublishClients: true, Reconfig: false, ReadOnly: true, Compare: time.Hour, ElectionTimeout: 2 * time.Second},
 		Super:    []sdk.Identity{{Scheme: "digest", ID: "super:wtZw1Um4mq1rRKbXqxHs8ueodBP35/JhtBP/nwJ62WY="}, {Scheme: "x509", ID: "CN=root,O=ours"}},
 		Digest:   sha256,
 		Session:  SessionLimits{MinTimeout: 500 * time.Millisecond, MaxTimeout: time.Minute, MaxUnanswered: 128, MaxPerUser: 70, MaxWriteRate: 500, SharedWriteRate: 900, MaxWatches: 10_000},
@@ -148,7 +148,8 @@ func TestEveryKindOfValue(t *testing.T) {
 	values := map[string]string{
 		"node.id": "n2", "data.dir": "/d", "data.min_free": "1GiB", "data.scrub": "1m", "memory.limit": "2GiB", "memory.clients": "1GiB", "listen.zookeeper": "0.0.0.0:0", "listen.admin": "[::1]:80", "listen.peer": ":2888",
 		"cluster.members": "n2=h2:2888", "cluster.join": "10.0.0.1:2888, [::1]:2888", "cluster.observer": "true",
-		"cluster.clients": "h2:2181", "cluster.reconfig": "false", "cluster.read_only": "true", "cluster.compare": "1h", "cluster.election_timeout": "2s",
+		"cluster.clients": "h2:2181", "cluster.publish_clients": "true",
+		"cluster.reconfig": "false", "cluster.read_only": "true", "cluster.compare": "1h", "cluster.election_timeout": "2s",
 		"auth.super":          "[digest:super:wtZw1Um4mq1rRKbXqxHs8ueodBP35/JhtBP/nwJ62WY=, 'x509:CN=root,O=ours']",
 		"auth.monitors":       "x509:CN=prometheus, world:anyone",
 		"auth.digest":         "sha-256",

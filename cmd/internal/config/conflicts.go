@@ -83,6 +83,8 @@ func (c *Config) clusterConflict() (key string, err error) {
 		return "cluster.join", fmt.Errorf("other nodes cannot connect to listen.peer %s: set cluster.members to %s=HOST:PORT with an address of this node", c.Listen.Peer, c.NodeID)
 	case c.Cluster.Observer && len(c.Cluster.Join) == 0:
 		return "cluster.observer", errors.New("needs cluster.join")
+	case c.Cluster.PublishClients && c.Cluster.Clients == "":
+		return "cluster.publish_clients", errors.New("needs cluster.clients")
 	case slices.Contains(peer, "") && strings.Join(peer, "") != "":
 		return "tls.peer_certificate", errors.New("set all of tls.peer_certificate, tls.peer_key and tls.peer_ca, or none")
 	}

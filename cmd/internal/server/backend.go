@@ -141,18 +141,19 @@ func coreConfig(ctx context.Context, cfg *config.Config, ports *listeners, log *
 		Dir:    cfg.DataDir,
 		Logger: log,
 
-		Peer:         cfg.Listen.Peer,
-		PeerListener: ports.peer,
-		Members:      members,
-		Join:         cfg.Cluster.Join,
-		Pods:         kubernetes.StatefulSet(ctx, cfg),
-		Observer:     cfg.Cluster.Observer,
-		Clients:      cfg.Cluster.Clients,
-		Serves:       ports.clientAddress(),
-		FixedMembers: !cfg.Cluster.Reconfig,
-		ReadOnly:     cfg.Cluster.ReadOnly,
-		Compare:      cmp.Or(cfg.Cluster.Compare, -1), // for the core, -1 means never
-		LeaveTime:    leaveTime,
+		Peer:           cfg.Listen.Peer,
+		PeerListener:   ports.peer,
+		Members:        members,
+		Join:           cfg.Cluster.Join,
+		Pods:           kubernetes.StatefulSet(ctx, cfg),
+		Observer:       cfg.Cluster.Observer,
+		Clients:        cfg.Cluster.Clients,
+		PublishClients: cfg.Cluster.PublishClients,
+		Serves:         ports.clientAddress(),
+		FixedMembers:   !cfg.Cluster.Reconfig,
+		ReadOnly:       cfg.Cluster.ReadOnly,
+		Compare:        cmp.Or(cfg.Cluster.Compare, -1), // for the core, -1 means never
+		LeaveTime:      leaveTime,
 
 		ElectionTimeout: cfg.Cluster.ElectionTimeout,
 

@@ -154,6 +154,8 @@ const (
 	DeletedKeys Feature = 9 // the snapshot has the ACLs of deleted keys
 
 	SpacePrefixes Feature = 9 // a team can read the keys of its space by their prefix without a slash
+
+	PublishedClients Feature = 9 // /zookeeper/config has the addresses that members announce only if a member asks for that
 )
 
 // Has reports whether a cluster at this level uses a feature.

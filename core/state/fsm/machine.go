@@ -140,7 +140,7 @@ func (m *Machine) applyRecord(index uint64, t *txn.Txn) error {
 		m.reserve.Capacity, m.reserve.Full = t.Capacity, t.Ceiling
 	case txn.Discard:
 		m.applyDiscard(t)
-	case txn.Announce:
+	case txn.Announce, txn.Publish:
 		m.applyAnnounce(t)
 	case txn.Invite:
 		m.applyInvite(t.Op.Members)

@@ -52,7 +52,7 @@ func (m *Machine) applyAnnounce(t *txn.Txn) {
 	if t.Clients == "" && m.Level.Has(feature.WithdrawnAddress) {
 		changed = m.Roster.Withdraw(t.Origin)
 	} else {
-		changed = m.Roster.Reach(t.Origin, t.Clients)
+		changed = m.Roster.Reach(t.Origin, t.Clients, t.Kind == txn.Publish)
 	}
 	if changed {
 		m.writeMemberList()

@@ -17,6 +17,8 @@
 // numbers in ZooKeeper. So each member gets the number with which its name ends (number.go), and a reconfiguration can use
 // either. The version is the zxid of the change, in hexadecimal.
 //
+// From feature level 9 on, the text has the announced addresses only while at least one member asks to publish them.
+//
 // The package is pure: it has no goroutine, no clock and no lock, and no input or output except in Save and Load.
 //
 // [Roster.Save] writes version 2, with big-endian integers:
@@ -25,8 +27,8 @@
 //	4        version, 2
 //	4        number of members that follow, sorted by id
 //	         of each: id, address, address for clients, second port (each 4 bytes of length and the text), 1 byte of flags:
-//	         1 for an observer, 2 if the member has announced its address for clients, 4 if it waits for its vote. The
-//	         last one belongs to feature level 2
+//	         1 for an observer, 2 if the member has announced its address for clients, 4 if it waits for its vote (from
+//	         feature level 2 on), 8 if it asks to publish the addresses (from level 9 on)
 //
 // [Load] also reads version 1, which has no second port, and in which every address for clients was announced by its member.
 package roster

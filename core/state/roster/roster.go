@@ -19,9 +19,10 @@ type Roster struct {
 // member is a member, and what is known of it beside that.
 type member struct {
 	sdk.Member
-	election string // its second port, as whoever let it in gave it; "" for the same as the first, or none
-	told     bool   // it has said itself where it listens for clients
-	invited  bool   // it is an observer, and gets a vote when it has the log
+	election  string // its second port, as whoever let it in gave it; "" for the same as the first, or none
+	told      bool   // it has said itself where it listens for clients
+	invited   bool   // it is an observer, and gets a vote when it has the log
+	publishes bool   // it has asked for the addresses that members announce in the text
 }
 
 // Members lists the members, by id. The list is the caller's.
@@ -42,7 +43,7 @@ func (r *Roster) Enrol(members []sdk.Member) bool {
 		m.Clients = ""
 		next[i].Member = m
 		if known := r.find(m.ID); known != nil {
-			next[i].Clients, next[i].told = known.Clients, known.told
+			next[i].Clients, next[i].told, next[i].publishes = known.Clients, known.told, known.publishes
 			next[i].invited = known.invited && m.Observer
 			if known.Addr == m.Addr {
 				next[i].election = known.election
@@ -72,16 +73,16 @@ func (r *Roster) Note(change *sdk.Reshape) (news bool) {
 	return news
 }
 
-// Reach notes where a member says that it listens for clients, and reports whether that is news. Nobody asks for one who
-// is no member, or for what is no address.
-func (r *Roster) Reach(id, clients string) bool {
+// Reach records a member's address for clients, and whether the member asks to publish the addresses. It reports whether
+// the text changes. It ignores an unknown member, and an address that is too long.
+func (r *Roster) Reach(id, clients string, publishes bool) bool {
 	m := r.find(id)
-	if m == nil || m.told && m.Clients == clients || len(clients) > MaxText {
+	if m == nil || m.told && m.Clients == clients && m.publishes == publishes || len(clients) > MaxText {
 		return false
 	}
-	was := *m
-	m.Clients, m.election, m.told = clients, "", true
-	return line(id, *m) != line(id, was)
+	before := r.Text(0)
+	m.Clients, m.election, m.told, m.publishes = clients, "", true, publishes
+	return r.Text(0) != before
 }
 
 // Withdraw forgets the address for clients that a member has announced, and reports whether the text changes by that. A
@@ -91,9 +92,9 @@ func (r *Roster) Withdraw(id string) bool {
 	if m == nil || !m.told {
 		return false
 	}
-	changes := m.Clients != ""
-	m.Clients, m.told = "", false
-	return changes
+	before := r.Text(0)
+	m.Clients, m.told, m.publishes = "", false, false
+	return r.Text(0) != before
 }
 
 // Announced is the address for clients that a member has announced, and whether it has announced any.
@@ -102,6 +103,18 @@ func (r *Roster) Announced(id string) (clients string, ok bool) {
 		return m.Clients, true
 	}
 	return "", false
+}
+
+// Publishes reports whether a member has asked to publish the addresses for clients.
+func (r *Roster) Publishes(id string) bool {
+	m := r.find(id)
+	return m != nil && m.publishes
+}
+
+// showsAnnounced reports whether the text has the addresses that members have announced. It has all or none of them,
+// because Curator would replace its connect string with a part, and keep the last part when the list becomes empty.
+func (r *Roster) showsAnnounced() bool {
+	return !r.level.Has(feature.PublishedClients) || slices.ContainsFunc(r.members, func(m member) bool { return m.publishes })
 }
 
 func (r *Roster) find(id string) *member {
@@ -115,8 +128,11 @@ func (r *Roster) find(id string) *member {
 // Text is what stands in /zookeeper/config after the transaction version.
 func (r *Roster) Text(version int64) string {
 	var text strings.Builder
-	numbers := r.numbers()
+	numbers, showsAnnounced := r.numbers(), r.showsAnnounced()
 	for i, m := range r.members {
+		if m.told && !showsAnnounced {
+			m.Clients = ""
+		}
 		text.WriteString(line(numbers[i], m))
 		text.WriteByte('\n')
 	}

@@ -17,6 +17,7 @@ import (
 //
 //	enrol          lines ID ADDRESS [observer]: who the members are
 //	reach          lines ID CLIENTS: where they listen for clients
+//	publish        the same, from a member that asks to publish the addresses
 //	plan           lines join TEXT | leave IDS | all TEXT: what a reconfiguration asks for
 //	note           the same: what it says beside that
 //	invite         the same: members that get their votes later
@@ -32,9 +33,9 @@ func TestStories(t *testing.T) {
 			switch d.Cmd {
 			case "enrol":
 				return changed(r, r.Enrol(members(d.Input)))
-			case "reach":
+			case "reach", "publish":
 				id, clients, _ := strings.Cut(strings.TrimSpace(d.Input), " ")
-				return changed(r, r.Reach(id, clients))
+				return changed(r, r.Reach(id, clients, d.Cmd == "publish"))
 			case "plan":
 				return planned(r, d.Input)
 			case "note":

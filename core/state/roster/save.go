@@ -14,7 +14,7 @@ const (
 	magic   = "GROS"
 	version = 2
 
-	isObserver, hasTold, isInvited = 1, 2, 4 // the bits of a member's flags
+	isObserver, hasTold, isInvited, doesPublish = 1, 2, 4, 8 // the bits of a member's flags
 )
 
 // Save writes the roster.
@@ -40,6 +40,9 @@ func (m *member) flags() (bits byte) {
 	}
 	if m.invited {
 		bits |= isInvited
+	}
+	if m.publishes {
+		bits |= doesPublish
 	}
 	return bits
 }
@@ -74,8 +77,9 @@ func Load(in io.Reader) (*Roster, error) {
 
 func loadMember(in io.Reader) (member, error) {
 	var m member
-	bits, err := loadFields(in, isObserver|hasTold|isInvited, &m.ID, &m.Addr, &m.Clients, &m.election)
+	bits, err := loadFields(in, isObserver|hasTold|isInvited|doesPublish, &m.ID, &m.Addr, &m.Clients, &m.election)
 	m.Observer, m.told, m.invited = bits&isObserver != 0, bits&hasTold != 0, bits&isInvited != 0
+	m.publishes = bits&doesPublish != 0
 	return m, err
 }
 

@@ -30,7 +30,7 @@ func Append(dst []byte, t *Txn) []byte {
 		return appendSession(dst, t)
 	case Sweep:
 		return appendString(dst, t.Op.Path)
-	case Announce:
+	case Announce, Publish:
 		return appendString(dst, t.Clients)
 	case Discard:
 		dst = binary.AppendVarint(dst, t.Rules)

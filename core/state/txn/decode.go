@@ -71,7 +71,7 @@ func (t *Txn) read(r *reader) {
 		t.readSession(r)
 	case Sweep:
 		t.Op.Path = r.Text()
-	case Announce:
+	case Announce, Publish:
 		t.Clients = r.Text()
 	case Discard:
 		t.Rules = r.Varint()

@@ -41,6 +41,7 @@
 //	Claim     session, epoch, identities
 //	Reserve   two varints: capacity, ceiling
 //	Subscribe request, bytes
+//	Publish   clients, a string
 //
 //	string, bytes       length as uvarint, then the bytes
 //	data                0 for nil, else length + 1 as uvarint, then the bytes

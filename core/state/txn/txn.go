@@ -33,6 +33,7 @@ const (
 	Reserve                   // the leader says where the memory for data ends; of level 6
 	Admit                     // a Claim that fails if the user has too many sessions; of level 6
 	Subscribe                 // a change of a durable subscription; of level 9
+	Publish                   // an Announce that also asks for the members' addresses in /zookeeper/config; of level 9
 )
 
 // String is the kind in one word, for logs.
@@ -50,6 +51,8 @@ func (k Kind) String() string {
 		return "sweep"
 	case Announce:
 		return "announce"
+	case Publish:
+		return "publish"
 	case Discard:
 		return "discard"
 	case Raise:
@@ -109,7 +112,7 @@ type Txn struct {
 	Rules      int64          // Write: version of the rules the write was judged by; Discard: for which nobody needs it
 	Identities []sdk.Identity // Write, Access: who asks; Claim: the credential, if there is one
 	Guards     []Guard        // Write: what the verdict has read; Discard: what must still be so
-	Clients    string         // Announce: host:port
+	Clients    string         // Announce, Publish: host:port
 	Level      uint64         // Raise
 	Index      uint64         // Digest: of the log entry with the Compare
 	Sum        uint64         // Digest

@@ -46,6 +46,7 @@ func samples() map[string]Txn {
 		"setACL":   write(sdk.Op{Kind: sdk.OpSetACL, Path: "/a", ACL: acl, Version: math.MaxInt32}),
 		"sync":     write(sdk.Op{Kind: sdk.OpSync, Path: "/a"}),
 		"announce": {Kind: Announce, Origin: "n3", Clients: "10.0.0.3:2181"},
+		"publish":  {Kind: Publish, Origin: "n3", Clients: "10.0.0.3:2181"},
 		"discard":  {Kind: Discard, Origin: "n3", Rules: 7, Guards: []Guard{{Kind: GuardNode, Path: "/m", Zxid: 9}}, Op: sdk.Op{Path: "/m"}},
 		"invite":   {Kind: Invite, Origin: "n2", Op: sdk.Op{Members: &sdk.Reshape{Joining: "j", Leaving: "l", Members: "m", Version: -1}}},
 		"hold":     {Kind: Hold, Origin: "n2", Timeout: 10000},

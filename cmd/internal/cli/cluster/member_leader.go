@@ -47,6 +47,20 @@ func findLeader(ctx context.Context, conn *cli.Connection, members []sdk.Member)
 	return <-leaders
 }
 
+// reportedLeader returns the ID of the leader in the cluster report, or "". ZooKeeper has no such report.
+func reportedLeader(ctx context.Context, conn *cli.Connection) string {
+	report, _, err := conn.ClusterReport(ctx)
+	if err != nil {
+		return ""
+	}
+	for _, m := range report.Members {
+		if m.Leads {
+			return m.ID
+		}
+	}
+	return ""
+}
+
 // isLeader asks a server whether it is the leader.
 func isLeader(ctx context.Context, config client.Config, address string) bool {
 	report, err := cli.FourLetterWord(ctx, config, address, "srvr")

@@ -90,6 +90,9 @@ func listFromConfigNode(ctx context.Context, env *cli.Env, c *client.Client) err
 		return err
 	}
 	rows, leads := memberRows(ctx, env.Conn, members), findLeader(ctx, env.Conn, members)
+	if leads == "" && len(members) > 1 { // the node usually has no client addresses
+		leads = reportedLeader(ctx, env.Conn)
+	}
 	for i := range rows {
 		rows[i].Leads = rows[i].Leads || rows[i].ID == leads
 	}
@@ -136,8 +139,7 @@ func roleName(observer bool) string {
 	return "voter"
 }
 
-// memberRows converts members to rows. /zookeeper/config has a client address only if one is configured, so memberRows
-// takes the others from the cluster report.
+// memberRows converts members to rows. It takes the client addresses that /zookeeper/config lacks from the cluster report.
 func memberRows(ctx context.Context, conn *cli.Connection, members []sdk.Member) []memberRow {
 	clients := make(map[string]string)
 	if report, _, err := conn.ClusterReport(ctx); err == nil {

@@ -140,7 +140,7 @@ func words(record []byte) string {
 		said += foreignWords(t.Foreign)
 	case txn.Renew:
 		said += fmt.Sprintf(" the password of session %#x, epoch %d", t.Session, t.Epoch)
-	case txn.Announce:
+	case txn.Announce, txn.Publish:
 		said += fmt.Sprintf(" %s for clients at %s", t.Origin, t.Clients)
 	case txn.Access:
 		said += ": a change of the accounts, roles, tokens or spaces"
@@ -159,7 +159,7 @@ func words(record []byte) string {
 	default:
 		said += fmt.Sprintf(" %q", t.Op.Path)
 	}
-	if t.Origin != "" && t.Kind != txn.Announce {
+	if t.Origin != "" && t.Kind != txn.Announce && t.Kind != txn.Publish {
 		said += " (from " + t.Origin + ")"
 	}
 	return said

@@ -77,6 +77,7 @@ func (t *translation) members() error {
 	t.list(own)
 	if address := t.advertised(own); address != "" {
 		t.set("cluster.clients", address, own.entry.key)
+		t.set("cluster.publish_clients", true, own.entry.key) // ZooKeeper publishes the address of a server line too
 	}
 	return nil
 }
