@@ -19,6 +19,7 @@
   </licenses>
 
   <modules>
+    <module>grove-junit</module>
     <module>grove-nats</module>
   </modules>
 

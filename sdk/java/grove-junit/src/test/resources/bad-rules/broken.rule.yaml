@@ -1,0 +1,3 @@
+paths: [/shop/config/*]
+format: yaml
+cel: new.min <=

@@ -1,0 +1,4 @@
+paths: [/shop/config/*]
+format: yaml
+cel: new.min <= new.max
+message: min is above max
