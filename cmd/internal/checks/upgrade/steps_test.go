@@ -102,6 +102,18 @@ func TestStepsThatDoNotBlock(t *testing.T) {
 	s.awaitFindings(nil, `^ok +validators`)
 }
 
+// A client learns the members' addresses from /zookeeper/config, as Curator does.
+func TestStepForClientAddresses(t *testing.T) {
+	t.Parallel()
+	release, _ := programs(t)
+	s := newServer(t, "n1", "--nats.enabled=false")
+	s.start(release, "--cluster.clients="+s.ZooKeeper)
+	s.awaitFindings(nil, `^ok +upgrade `)
+	_, _, _, err := s.dial().GetW(t.Context(), "/zookeeper/config")
+	must(t, err)
+	s.awaitFindings(nil, `^warning +upgrade .* watch /zookeeper/config.* cluster.publish_clients`)
+}
+
 // An account has used private keys only because it has logged in at the etcd port. The named step gives them back.
 func TestStepForEtcdLogins(t *testing.T) {
 	t.Parallel()

@@ -29,6 +29,7 @@ var checks = []check{
 	{"the version of the external NATS servers", true, checkNATSVersion},
 	{"the users of the external NATS servers", false, checkNATSUsers},
 	{"the embedded JetStream", false, checkJetStream},
+	{"the clients of /zookeeper/config", false, checkClientAddresses},
 	{"the rules", false, checkRules},
 	{"the roles", false, checkRoles},
 	{"the root", false, checkRoot},
