@@ -34,7 +34,11 @@ func (c *Connection) acceptMembers(current tlsSource, addresses []string) tlsSou
 			return certificate.VerifyHostname(name)
 		}
 		isFor := func(address string) bool { return certificate.VerifyHostname(hostOf(address)) == nil }
-		if slices.ContainsFunc(slices.Concat(ips, c.memberAddresses()), isFor) {
+		members := c.memberAddresses()
+		if slices.ContainsFunc(ips, isRemote) { // the certificates of many unrelated servers name localhost
+			members = slices.DeleteFunc(members, func(address string) bool { return IsLoopback(hostOf(address)) })
+		}
+		if slices.ContainsFunc(slices.Concat(ips, members), isFor) {
 			return nil
 		}
 		return certificate.VerifyHostname(hostOf(ips[0]))
@@ -47,6 +51,16 @@ func (c *Connection) acceptMembers(current tlsSource, addresses []string) tlsSou
 		}
 		return config
 	}
+}
+
+// isRemote reports whether the IP address of a port belongs to another machine.
+func isRemote(address string) bool {
+	ip := net.ParseIP(hostOf(address))
+	own, _ := net.InterfaceAddrs() // without the list, only loopback is this machine
+	return !ip.IsLoopback() && !slices.ContainsFunc(own, func(a net.Addr) bool {
+		subnet, ok := a.(*net.IPNet)
+		return ok && subnet.IP.Equal(ip)
+	})
 }
 
 // hostOf returns the host of an address, whose port is optional.

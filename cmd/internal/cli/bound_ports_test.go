@@ -2,6 +2,7 @@ package cli
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"net/http"
 	"testing"
 	"time"
@@ -78,4 +79,34 @@ func TestABoundPortShowsTheCertificateOfAMember(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The default of --server is on loopback, and one CA often signs many certificates that name loopback.
+func TestACertificateForLoopbackCountsOnlyOnThisMachine(t *testing.T) {
+	now := time.Now()
+	ca, err := authority.New("ca", now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := ca.Issue("shop", []string{"shop.example", "localhost", "127.0.0.1"}, now, now.Add(time.Hour))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := tls.X509KeyPair(text, text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, server := range []string{DefaultServers, "localhost:2281"} {
+		conn := loadEnv(t, "--server", server, "--tls-ca", tempFile(t, string(ca.CertificatePEM()))).Conn
+		current, err := conn.tlsSource()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for port, accepted := range map[string]bool{"127.0.0.2:9180": true, "203.0.113.7:9180": false} {
+			config := conn.acceptMembers(current, []string{port})()
+			if err := config.VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{pair.Leaf}}); (err == nil) != accepted {
+				t.Errorf("--server %s, a port at %s: %v", server, port, err)
+			}
+		}
+	}
 }
