@@ -279,12 +279,13 @@ func (f *Folder) putDerived() error {
 			f.files.put(memberPath(m.ID, etcdFile), []byte(f.etcd), publicMode)
 		}
 	}
+	natsURLs := f.natsURLs()
 	users, err := f.files.subfolders(usersDir)
 	for _, name := range users {
 		has := func(file string) bool { return f.files.exists(userPath(name, file)) }
 		if f.hasCredentials(name) {
 			f.files.put(userPath(name, authorityFile), f.memberCAs.trusted(), publicMode)
-			f.files.put(userPath(name, profileFile), profileText(f.members, f.isAccount(name), has), publicMode)
+			f.files.put(userPath(name, profileFile), profileText(f.members, natsURLs, f.isAccount(name), has), publicMode)
 		}
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -66,6 +67,21 @@ func TestAddedFrontendGetsTLSBeyondLoopback(t *testing.T) {
 			if got := fmt.Sprint(withTLS); got != "[new]" {
 				t.Errorf("%s: the frontends with TLS are %s", id, got)
 			}
+		}
+	}
+}
+
+func TestProfilesFollowTheNATSPort(t *testing.T) {
+	opts := create(t, "a", "b")
+	for listen, want := range map[string]string{
+		"10.9.1.11:4222": "tls://a:4222,tls://10.9.1.11:4222,tls://b:4222",
+		"0.0.0.0:5222":   "tls://a:4222,tls://a:5222,tls://b:4222",
+		"127.0.0.1:4222": "tls://a:4222,tls://b:4222",
+		"0.0.0.0:4222":   "tls://a:4222,tls://b:4222",
+	} {
+		change(t, opts, configure(Settings{Only: "n1"}, "nats.listen: '"+listen+"'"))
+		if profile := contents(t, opts.Dir)[userPath(Superuser, profileFile)]; !strings.Contains(profile, `nats-url: "`+want+`"`) {
+			t.Errorf("with nats.listen at %s:\n%s", listen, profile)
 		}
 	}
 }

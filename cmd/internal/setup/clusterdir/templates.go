@@ -2,9 +2,11 @@ package clusterdir
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
 
 // Either of these comments begins a member's configuration. New files get the first.
@@ -88,16 +90,36 @@ func (f *Folder) configText(m Member, founders, join roster) []byte {
 	return fmt.Appendf(text, "  listen: %q\n  advertise: %q\n", m.listenAddress(m.Ports.Etcd), m.EtcdURL())
 }
 
+// natsURLs returns the members' NATS ports. If nats.listen has another interface or port, the list has both addresses,
+// because a router may forward the member's usual address to it.
+func (f *Folder) natsURLs() (urls []string) {
+	for _, m := range f.members {
+		urls = append(urls, "tls://"+m.Address(m.Ports.NATS))
+		c, err := f.readConfig(m)
+		if err != nil { // the operator may have moved the file to its machine
+			continue
+		}
+		listen := c.Text("nats.listen")
+		host, port, err := parse.HostPort(listen)
+		if parse.IsWildcard(listen) {
+			host = m.Host
+		}
+		if err == nil && port != 0 && (!isLoopback(host) || isLoopback(m.Host)) {
+			urls = append(urls, "tls://"+Member{Host: host}.Address(int(port)))
+		}
+	}
+	return slices.Compact(urls)
+}
+
 // profileText returns a profile for the command line, with those credentials for which has returns true. Its timeout
 // covers the first start, at which NATS may need ten seconds to create its stream.
-func profileText(members roster, account bool, has func(file string) bool) []byte {
+func profileText(members roster, natsURLs []string, account bool, has func(file string) bool) []byte {
 	loginKey := "sasl"
 	if account {
 		loginKey = "user"
 	}
-	urls := members.each(func(m Member) string { return "tls://" + m.Address(m.Ports.NATS) })
 	text := fmt.Appendf(nil, "# For 'grove --profile FILE' or GROVE_PROFILE. The commands of 'grove init' rewrite this file.\n"+
-		"server: %q\nnats-url: %q\ntls-ca: %s\ntimeout: 30s\nretry: true\n", members.servers(), strings.Join(urls, ","), authorityFile)
+		"server: %q\nnats-url: %q\ntls-ca: %s\ntimeout: 30s\nretry: true\n", members.servers(), strings.Join(natsURLs, ","), authorityFile)
 	for _, line := range []struct{ key, prefix, file string }{
 		{"tls-cert", "", clientFile}, {loginKey, "@", loginFile}, {"nats-login", "@", natsLoginFile},
 	} {
