@@ -2,33 +2,42 @@ package doctor
 
 import (
 	"cmp"
+	"context"
 	"os"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/access/identity"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 	"github.com/grove-coordination/grove/sdk/shared/pemfile"
 )
 
-// CheckConfig loads and checks a configuration file. wouldStart returns the error of a server on this machine.
-func CheckConfig(found *Findings, file string, wouldStart func(config.Config) error) {
+// ContentCheck returns the error that a server would have with some settings and their files. keys is nil if the settings
+// name none, or if they cannot be loaded.
+type ContentCheck func(ctx context.Context, cfg config.Config, keys *datakey.Keyring) error
+
+// CheckConfig loads and checks a configuration file as a server on this machine would. It checks the machine last, so
+// that it also finds the mistakes in the files for another machine.
+func CheckConfig(ctx context.Context, found *Findings, file string, checkContents ContentCheck) {
 	cfg, err := config.Load(config.Sources{File: file, Environ: os.Environ()})
 	if err != nil {
 		found.fail("settings", "grove manual configuration", "%w", err)
 		return
 	}
-	if err := wouldStart(cfg); err != nil {
+	keys := checkKeys(ctx, found, &cfg)
+	if err := checkContents(ctx, cfg, keys); err != nil {
 		found.fail("settings", "grove manual configuration", "%w", err)
+	} else if err := cfg.CheckMachine(nil); err != nil {
+		found.fail("settings", "correct the setting, or run this on the member's machine as the server's user", "%w", err)
 	}
 	checkIneffective(found, &cfg)
-	checkKeys(found, &cfg)
 	checkEtcd(found, &cfg.Etcd, cfg.RequireLogin)
 	checkLogins(found, []Probe{{ID: "the server", Vitals: Vitals{Logins: ExamineLogins(&cfg)}}})
 	for _, f := range CertificateFiles(&cfg) {
 		switch {
 		case f.Key == "":
 			checkAuthorities(found, f.Setting, f.File, time.Now())
-		case f.Setting == "tls.certificate" && cfg.CheckClientTLS() != nil: // wouldStart has named the missing key
+		case f.Setting == "tls.certificate" && cfg.CheckClientTLS() != nil: // checkContents has named the missing key
 		default:
 			checkCertificate(found, f.Setting, f.File, f.Key, time.Now())
 		}

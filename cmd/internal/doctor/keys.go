@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 )
 
 // Encryption holds what a server says about its encryption at rest.
@@ -57,17 +58,18 @@ func (e Encryption) warn(found *Findings, prefix string) {
 	}
 }
 
-// checkKeys loads the keys of a configuration as a server would.
-func checkKeys(found *Findings, cfg *config.Config) {
-	keys, err := cfg.Keys.Load(context.Background())
+// checkKeys loads the keys of a configuration as a server would. It returns nil if there are none.
+func checkKeys(ctx context.Context, found *Findings, cfg *config.Config) *datakey.Keyring {
+	keys, err := cfg.Keys.Load(ctx)
 	if err != nil {
 		found.fail("encryption", "grove manual encryption", "%s: %w", cfg.Keys.Setting(), err)
-		return
+		return nil
 	}
 	ExamineKeyFile(keys.KeyID(), cfg.Keys.File, cfg.DataDir).warn(found, "")
 	if keys.KeyID() != "" {
 		found.okIfNone("encryption", "key %s encrypts", keys.KeyID())
 	}
+	return keys
 }
 
 // folderKeys returns the keys that the environment or a configuration file names.

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +12,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 )
+
+func acceptContents(context.Context, config.Config, *datakey.Keyring) error { return nil }
 
 func TestDoctorChecksTheKeyFile(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -32,7 +35,7 @@ func TestDoctorChecksTheKeyFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		var found Findings
-		if CheckConfig(&found, "settings", func(config.Config) error { return nil }); !strings.Contains(fmt.Sprint(found), want) {
+		if CheckConfig(t.Context(), &found, "settings", acceptContents); !strings.Contains(fmt.Sprint(found), want) {
 			t.Errorf("%s: %v", file, found)
 		}
 	}

@@ -4,8 +4,6 @@ import (
 	"os"
 	"slices"
 	"testing"
-
-	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
 func TestDoctorNamesThePortsWithoutALogin(t *testing.T) {
@@ -43,7 +41,7 @@ func TestDoctorNamesThePortsWithoutALogin(t *testing.T) {
 	} {
 		write("settings", "{"+test.settings+"}")
 		var found Findings
-		CheckConfig(&found, "settings", func(config.Config) error { return nil })
+		CheckConfig(t.Context(), &found, "settings", acceptContents)
 		expect(t, slices.DeleteFunc(found, func(f Finding) bool { return f.Check != "logins" }), test.want)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 )
@@ -24,20 +25,40 @@ func Check(ctx context.Context, cfg config.Config, assumed []string) error {
 		return err
 	}
 	unread := cfg.Unread(assumed)
+	in, err := checkInputs(ctx, cfg, unread)
+	if err != nil || unread.Has("data.") {
+		return err
+	}
+	return checkFolder(ctx, cfg, in.keys)
+}
+
+// CheckContents is Check without cfg.CheckMachine, for a caller that has loaded cfg.Keys. keys is nil if that has failed.
+func CheckContents(ctx context.Context, cfg config.Config, keys *datakey.Keyring) error {
+	_, err := checkInputs(ctx, cfg, append(cfg.Unread(nil), cfg.Keys.Setting()))
+	if lacksKeys := keys == nil && (cfg.Keys.File != "" || len(cfg.Keys.Command) > 0); err != nil || lacksKeys {
+		return err
+	}
+	return checkFolder(ctx, cfg, keys)
+}
+
+// checkInputs reads the files that the settings name, and checks the values.
+func checkInputs(ctx context.Context, cfg config.Config, unread config.Unread) (inputs, error) {
 	in, err := readInputs(ctx, &cfg, unread, slog.New(slog.DiscardHandler))
 	if err != nil {
-		return err
+		return in, err
 	}
 	if cfg.Etcd.Listen != "" && !unread.Has("etcd.", "tls.certificate", "tls.key", "tls.client_ca") {
 		if _, err := etcdSpec(&cfg, memoryBudget{}); err != nil {
-			return err
+			return in, err
 		}
 	}
-	if err := checkValues(ctx, cfg, unread); err != nil || unread.Has("data.") {
-		return err
-	}
+	return in, checkValues(ctx, cfg, unread)
+}
+
+// checkFolder compares the settings and the keys with the data directory.
+func checkFolder(ctx context.Context, cfg config.Config, keys *datakey.Keyring) error {
 	conf := coreConfig(ctx, &cfg, new(listeners), nil)
-	conf.Cipher = in.keys.Cipher()
+	conf.Cipher = keys.Cipher()
 	return core.CheckFolder(conf)
 }
 

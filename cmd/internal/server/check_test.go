@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -156,7 +157,11 @@ func TestCheckComparesTheDataDirectoryOfARunningServer(t *testing.T) {
 			"data.key_file: b.key", "log.level: info", "data.key_file: a.key, node.id: other",
 			"data.key_file: a.key, cluster.members: 'n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3'",
 		} {
-			checked[settings] = Check(ctx, loadSettings(t, settings), nil)
+			cfg := loadSettings(t, settings)
+			checked[settings] = Check(ctx, cfg, nil)
+			if err := CheckContents(ctx, cfg, must(cfg.Keys.Load(ctx))); fmt.Sprint(err) != fmt.Sprint(checked[settings]) {
+				t.Errorf("%s: with loaded keys, the check says %v", settings, err)
+			}
 		}
 		if err := running.Stop(); err != nil {
 			t.Fatal(err)

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 )
@@ -35,7 +34,7 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 			var found doctor.Findings
 			switch {
 			case file != "":
-				doctor.CheckConfig(&found, file, func(c config.Config) error { return server.Check(cmd.Context(), c, nil) })
+				doctor.CheckConfig(cmd.Context(), &found, file, server.CheckContents)
 			case data == "":
 				if _, err := diagnose(cmd.Context(), env, &found); err != nil {
 					if len(found) > 0 { // the command's own certificate may be the cause
