@@ -27,7 +27,7 @@ var parts = []struct {
 		"install", "tutorial", "concepts", "guarantees", "glossary", "compare",
 	}},
 	{"Guides", []string{
-		"connect", "nodes", "config-from-git", "locks", "history", "validators", "rules", "scripts", "modules", "nats", "mirror",
+		"connect", "nodes", "config-from-git", "spring", "locks", "history", "validators", "rules", "scripts", "modules", "nats", "mirror",
 		"frontends", "etcd", "console", "embedding",
 	}},
 	{"Operations", []string{

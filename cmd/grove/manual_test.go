@@ -81,7 +81,7 @@ func TestManualKeepsReleasedPages(t *testing.T) {
 }
 
 func TestManualGuidesNameNoRelease(t *testing.T) {
-	release := regexp.MustCompile(`(?i)feature\s+level|(^|[^.\w])0\.[1-9]\d?\.0\b`)
+	release := regexp.MustCompile(`(?i)feature\s+level|(^|[^.\w>])0\.[1-9]\d?\.0\b`) // allows the version of a Maven dependency
 	for _, name := range parts[1].pages {
 		p, _ := readPage(name)
 		if found := release.FindString(p.Text); found != "" {

@@ -21,6 +21,7 @@
   <modules>
     <module>grove-junit</module>
     <module>grove-nats</module>
+    <module>grove-spring-boot</module>
   </modules>
 
   <properties>

@@ -58,6 +58,7 @@ func TestManifestsHaveTheNumber(t *testing.T) {
 		{"sdk/mirror/javascript/package.json", `  "version": `, `"` + Number + `",`},
 		{"sdk/java/pom.xml", "  <version>", maven},
 		{"cmd/grove/manual/mirror.md", "  <version>", maven},
+		{"cmd/grove/manual/spring.md", "      <version>", maven},
 	}
 	modules, _ := filepath.Glob(root + "sdk/java/*/pom.xml") // the pattern is valid
 	for _, module := range modules {
