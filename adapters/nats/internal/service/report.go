@@ -90,7 +90,7 @@ func (h *handler) renewOrGrant(lease int64) (int64, error) {
 	return granted.Attributes.Lease, nil
 }
 
-// putReport writes a report unless the node has it, so that a renewal causes no change for subscribers and histories.
+// putReport writes a report only if the node has other data. So subscribers and histories get no change for a renewal.
 func (h *handler) putReport(path string, report []byte, lease int64) error {
 	stored, err := h.session.Do(h.ctx, sdk.Op{Kind: sdk.OpGetData, Path: path})
 	if err != nil || !bytes.Equal(stored.Data, report) {

@@ -31,6 +31,7 @@ import org.springframework.boot.context.properties.source.UnboundElementsSourceF
 import org.springframework.boot.convert.ApplicationConversionService;
 import org.springframework.boot.validation.MessageInterpolatorFactory;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.MessageSource;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.MethodParameter;
 import org.springframework.core.convert.TypeDescriptor;
@@ -50,6 +51,7 @@ final class Trial {
   private final ConfigurableListableBeanFactory beans;
   private final ApplicationConversionService conversion = new ApplicationConversionService();
   private final List<Validator> ownValidators = new ArrayList<>();
+  private MessageSource messages; // null until the context has started
   private Validator beanValidator; // null until a bean needs it
 
   Trial(ConfigurableApplicationContext context) {
@@ -57,8 +59,9 @@ final class Trial {
     beans = context.getBeanFactory();
   }
 
-  /** Adds the converters and the validator of the service. They are beans, so the context must have started. */
+  /** Adds the converters, the validator and the messages of the service. They are beans, so the context must have started. */
   Trial withOwnBeans() {
+    messages = context;
     ApplicationConversionService.addBeans(conversion, beans, ConfigurationPropertiesBinding.VALUE);
     if (beans.containsBean(EnableConfigurationProperties.VALIDATOR_BEAN_NAME)) {
       ownValidators.add(beans.getBean(EnableConfigurationProperties.VALIDATOR_BEAN_NAME, Validator.class));
@@ -161,17 +164,17 @@ final class Trial {
 
   private Validator beanValidator() {
     if (beanValidator == null) {
-      beanValidator = BeanValidation.create(context);
+      beanValidator = BeanValidation.create(context, messages);
     }
     return beanValidator;
   }
 
   /** The JVM loads this class only if the service has Bean Validation. */
   private static final class BeanValidation {
-    static Validator create(ConfigurableApplicationContext context) {
+    static Validator create(ConfigurableApplicationContext context, MessageSource messages) {
       LocalValidatorFactoryBean validator = new LocalValidatorFactoryBean();
       validator.setApplicationContext(context);
-      validator.setMessageInterpolator(new MessageInterpolatorFactory(context).getObject());
+      validator.setMessageInterpolator(new MessageInterpolatorFactory(messages).getObject());
       validator.afterPropertiesSet();
       return validator;
     }
