@@ -55,6 +55,12 @@
       <artifactId>spring-boot-starter-validation</artifactId>
       <optional>true</optional>
     </dependency>
+    <!-- The compiler reads the annotations of Health. -->
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-annotations</artifactId>
+      <optional>true</optional>
+    </dependency>
     <!-- Spring Boot 4 has moved the health indicators here. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>
@@ -71,6 +77,17 @@
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-web</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-test</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.github.grove-coordination</groupId>
+      <artifactId>grove-junit</artifactId>
+      <version>${project.version}</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

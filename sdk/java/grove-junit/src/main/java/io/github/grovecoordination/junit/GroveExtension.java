@@ -23,8 +23,8 @@ import org.junit.jupiter.api.extension.TestInstancePreConstructCallback;
  * to the working directory, which Maven and Gradle set to that of the project.
  *
  * <p>While the server runs, the system properties {@code grove.test.zookeeper}, {@code grove.test.nats},
- * {@code grove.test.http} and {@code grove.test.etcd} have its addresses. The properties {@code grove.servers} and
- * {@code grove.state-dir} make {@code spring.config.import=grove:PATH} use this server. So classes that use these
+ * {@code grove.test.http} and {@code grove.test.etcd} have its addresses. Further properties, such as
+ * {@code grove.servers}, make {@code spring.config.import=grove:PATH} use this server. So classes that use these
  * properties cannot run in parallel in one JVM.
  */
 public final class GroveExtension implements BeforeAllCallback, BeforeEachCallback, TestInstancePreConstructCallback {
@@ -153,6 +153,9 @@ public final class GroveExtension implements BeforeAllCallback, BeforeEachCallba
       started.addresses().forEach((port, address) -> setProperty("grove.test." + port, address));
       setProperty("grove.servers", started.addresses().getOrDefault("nats", ""));
       setProperty("grove.state-dir", started.directory().resolve("spring").toString());
+      for (String key : List.of("ca-file", "login-file", "token-file", "report")) { // the server has no TLS and no accounts
+        setProperty("grove." + key, "");
+      }
       server = started;
     }
 

@@ -11,6 +11,7 @@ import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.cloud.autoconfigure.RefreshAutoConfiguration.RefreshProperties;
 import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
 import org.springframework.cloud.context.refresh.ConfigDataContextRefresher;
@@ -73,7 +74,17 @@ final class Refresher extends ConfigDataContextRefresher {
       }
     }
     inUse = copy;
+    keys.stream().filter(next::has).forEach(this::warnIfOverridden);
     return keys;
+  }
+
+  private void warnIfOverridden(String key) {
+    getContext().getEnvironment().getPropertySources().stream()
+        .filter(source -> !ConfigurationPropertySources.isAttachedConfigurationPropertySource(source))
+        .filter(source -> source.containsProperty(key))
+        .findFirst()
+        .filter(source -> !source.getName().startsWith(Documents.PREFIX))
+        .ifPresent(source -> logger.warn(source.getName() + " overrides the change of " + key));
   }
 
   private void change(Revision revision, Set<String> keys, Map<String, Object> instances) {

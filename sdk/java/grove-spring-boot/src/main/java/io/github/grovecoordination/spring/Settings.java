@@ -21,6 +21,20 @@ record Settings(
     String stateDir,
     @DefaultValue("10s") Duration startTimeout) {
 
+  /** An empty value counts as none, so that a test can override the settings of production. */
+  Settings {
+    caFile = orNull(caFile);
+    loginFile = orNull(loginFile);
+    tokenFile = orNull(tokenFile);
+    report = orNull(report);
+    reportName = orNull(reportName);
+    stateDir = orNull(stateDir);
+  }
+
+  private static String orNull(String value) {
+    return StringUtils.hasText(value) ? value : null;
+  }
+
   static Settings bind(Binder binder) {
     return binder.bindOrCreate("grove", Settings.class);
   }

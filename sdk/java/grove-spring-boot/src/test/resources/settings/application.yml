@@ -1,0 +1,2 @@
+pool: {min: 1, max: 10}
+greeting: from Grove
