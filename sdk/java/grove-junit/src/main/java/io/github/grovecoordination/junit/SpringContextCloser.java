@@ -7,12 +7,21 @@ import org.springframework.test.context.TestContext;
 import org.springframework.test.context.TestExecutionListener;
 
 /**
- * Closes the Spring application of a class that has a {@link GroveExtension}, before the server stops. Spring would
- * otherwise give that application to the next class, which has another server. Spring finds this listener by itself.
+ * Closes the Spring application of a class that has a {@link GroveExtension}, before and after that class. Spring would
+ * otherwise share an application between classes that have different servers. Spring finds this listener by itself.
  */
 final class SpringContextCloser implements TestExecutionListener {
   @Override
+  public void beforeTestClass(TestContext context) {
+    close(context);
+  }
+
+  @Override
   public void afterTestClass(TestContext context) {
+    close(context);
+  }
+
+  private static void close(TestContext context) {
     if (usesGrove(context.getTestClass())) {
       context.markApplicationContextDirty(HierarchyMode.EXHAUSTIVE);
     }

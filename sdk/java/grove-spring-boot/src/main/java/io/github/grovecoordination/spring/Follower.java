@@ -10,13 +10,13 @@ import java.util.Optional;
 import java.util.Set;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
-import org.springframework.boot.context.event.ApplicationReadyEvent;
+import org.springframework.boot.context.event.ApplicationStartedEvent;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationEvent;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.event.ContextClosedEvent;
 
-/** Follows Grove from when the service is ready. It applies or rejects each change, saves a good change, and reports the result. */
+/** Follows Grove once the service has started. It applies or rejects each change, saves a good change, and reports the result. */
 final class Follower implements ApplicationListener<ApplicationEvent> {
   private static final Log LOG = LogFactory.getLog(Follower.class);
   private static final Duration CONFIRM_INTERVAL = Duration.ofSeconds(5); // for the time of the saved copy
@@ -40,7 +40,7 @@ final class Follower implements ApplicationListener<ApplicationEvent> {
 
   @Override
   public void onApplicationEvent(ApplicationEvent event) {
-    if (event instanceof ApplicationReadyEvent ready && ready.getApplicationContext() == context) {
+    if (event instanceof ApplicationStartedEvent started && started.getApplicationContext() == context) {
       if (startup.fallbackCause().isEmpty()) {
         save();
       }
@@ -111,7 +111,7 @@ final class Follower implements ApplicationListener<ApplicationEvent> {
       }
       startup.store().write(copy);
       return null;
-    } catch (RuntimeException | LinkageError e) {
+    } catch (RuntimeException | Error e) {
       String cause = ConfigurationException.describe(e);
       LOG.error("Rejected the configuration in Grove, and keeping the last good configuration: " + cause);
       startup.store().noteRejected(copy);

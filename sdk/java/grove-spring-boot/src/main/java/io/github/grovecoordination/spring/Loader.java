@@ -29,10 +29,8 @@ final class Loader implements ConfigDataLoader<Loader.Directory> {
         }
       }
     }
-    if (directory.startup != null) {
-      return new ConfigData(sources);
-    }
-    return directory.suffix.isEmpty() // only a start changes the imports and the profiles
+    // A bad import would fail only the next start, so the files have no imports. Only a start changes the profiles.
+    return directory.startup == null && directory.suffix.isEmpty()
         ? new ConfigData(sources, ConfigData.Option.IGNORE_IMPORTS, ConfigData.Option.IGNORE_PROFILES)
         : new ConfigData(sources, ConfigData.Option.IGNORE_IMPORTS);
   }

@@ -1,5 +1,6 @@
 package io.github.grovecoordination.spring;
 
+import io.github.grovecoordination.nats.Change;
 import io.github.grovecoordination.nats.GroveConnection;
 import io.github.grovecoordination.nats.Update;
 import java.io.IOException;
@@ -23,7 +24,7 @@ final class Mirrors implements AutoCloseable {
 
   // The monitor guards these fields, and signals each update.
   private final Map<String, Update> latest = new HashMap<>();
-  private long received; // the time of System.nanoTime of the last update
+  private long received; // the time of System.nanoTime of the last update of a file
   private String refusal; // since the last update
 
   Mirrors(GroveConnection connection, Collection<String> directories) {
@@ -55,9 +56,16 @@ final class Mirrors implements AutoCloseable {
 
   private synchronized void receive(String directory, Update update) {
     latest.put(directory, update);
-    received = System.nanoTime();
+    if (update.fresh() || update.changes().stream().map(Change::path).anyMatch(path -> matters(directory, path))) {
+      received = System.nanoTime();
+    }
     refusal = null;
     notifyAll();
+  }
+
+  /** Reports whether a node can belong to a copy. Other nodes may change all the time, and must not delay a copy. */
+  private static boolean matters(String directory, String path) {
+    return path.equals(directory) || path.lastIndexOf('/') == directory.length() && Documents.isReadable(path);
   }
 
   private synchronized void refuse(String text) {

@@ -7,7 +7,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import org.springframework.aop.framework.AopProxyUtils;
-import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
@@ -17,6 +16,7 @@ import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
 import org.springframework.cloud.context.refresh.ConfigDataContextRefresher;
 import org.springframework.cloud.context.scope.refresh.RefreshScope;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.MapPropertySource;
@@ -67,7 +67,7 @@ final class Refresher extends ConfigDataContextRefresher {
       createScopedBeans(); // otherwise another thread could create a bean from two revisions
       try {
         change(next, keys, instances);
-      } catch (RuntimeException e) { // the service's own code has failed
+      } catch (RuntimeException | Error e) { // the service's own code has failed
         ConfigurableEnvironment preview = good.preview(environment);
         change(good, keys, trial.run(preview, preview));
         throw e;
@@ -133,8 +133,8 @@ final class Refresher extends ConfigDataContextRefresher {
   private void createScopedBeans() {
     ConfigurableListableBeanFactory beans = getContext().getBeanFactory();
     for (String name : beans.getBeanDefinitionNames()) {
-      BeanDefinition definition = beans.getBeanDefinition(name);
-      if (StartCheck.REFRESH_SCOPE.equals(definition.getScope()) && !definition.isLazyInit()) {
+      boolean scoped = StartCheck.REFRESH_SCOPE.equals(beans.getBeanDefinition(name).getScope());
+      if (scoped && beans.findAnnotationOnBean(name, Lazy.class, false) == null) { // ignores spring.main.lazy-initialization
         beans.getBean(name);
       }
     }

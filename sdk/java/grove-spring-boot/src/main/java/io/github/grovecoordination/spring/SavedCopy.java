@@ -4,10 +4,13 @@ import io.github.grovecoordination.nats.Data;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.UserPrincipal;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.Map;
@@ -33,10 +36,10 @@ final class SavedCopy {
     rejected = directory.resolve(name + ".rejected");
   }
 
-  /** Returns the copy, unless the file is missing or damaged. */
+  /** Returns the copy, unless the file is missing, damaged or of another user. */
   Optional<Copy> read() {
     SortedMap<String, Data> nodes = new TreeMap<>();
-    try (ZipFile zip = new ZipFile(file.toFile())) {
+    try (ZipFile zip = new ZipFile(own(file).toFile())) {
       for (ZipEntry entry : Collections.list(zip.entries())) {
         nodes.put("/" + entry.getName(), Data.of(zip.getInputStream(entry).readAllBytes()));
       }
@@ -93,9 +96,24 @@ final class SavedCopy {
   /** Reports whether the last run has rejected a copy. It says so once, because a new version of the service may need that copy. */
   boolean takeRejected(Copy copy) {
     try {
-      return Files.readString(rejected).equals(copy.digest()) && Files.deleteIfExists(rejected);
+      return Files.readString(own(rejected)).equals(copy.digest()) && Files.deleteIfExists(rejected);
     } catch (IOException e) {
       return false;
+    }
+  }
+
+  /** Refuses a file that another user has put into a shared directory. Java does not tell the ID of its own user. */
+  private static Path own(Path file) throws IOException {
+    UserPrincipal owner = Files.getOwner(file, LinkOption.NOFOLLOW_LINKS);
+    Path created = Files.createTempFile(file.getParent(), null, null);
+    try {
+      if (!owner.equals(Files.getOwner(created))) {
+        LOG.warn("Ignoring " + file + ", because it belongs to the user " + owner);
+        throw new AccessDeniedException(file.toString());
+      }
+      return file;
+    } finally {
+      Files.delete(created);
     }
   }
 

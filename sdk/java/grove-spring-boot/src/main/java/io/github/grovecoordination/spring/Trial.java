@@ -135,7 +135,7 @@ final class Trial {
   private <T> T bind(String name, Class<T> type, ConfigurationProperties annotation, Environment environment) {
     Bindable<T> target = isValueObject(beans.getBeanDefinition(name))
         ? Bindable.of(type).withBindMethod(BindMethod.VALUE_OBJECT)
-        : Bindable.of(type).withExistingValue(BeanUtils.instantiateClass(type)).withBindMethod(BindMethod.JAVA_BEAN);
+        : Bindable.of(type).withExistingValue(instantiate(name, type)).withBindMethod(BindMethod.JAVA_BEAN);
     BindHandler handler = new IgnoreTopLevelConverterNotFoundBindHandler();
     if (annotation.ignoreInvalidFields()) {
       handler = new IgnoreErrorsBindHandler(handler);
@@ -155,6 +155,14 @@ final class Trial {
       binder.bindOrCreate(annotation.prefix(), target, new ValidationBindHandler(itself));
     }
     return target.getValue() == null ? bound : target.getValue().get();
+  }
+
+  /** Returns an instance without properties. A constructor can get other beans only when the context has started. */
+  private <T> T instantiate(String name, Class<T> type) {
+    if (messages != null && beans.getBeanDefinition(name).getFactoryMethodName() == null && !ClassUtils.hasConstructor(type)) {
+      return type.cast(beans.autowire(type, ConfigurableListableBeanFactory.AUTOWIRE_CONSTRUCTOR, false));
+    }
+    return BeanUtils.instantiateClass(type);
   }
 
   /** Reports whether Spring binds a bean through its constructor. */

@@ -145,6 +145,7 @@ class RefresherTest {
         "pool: {min: 1, max: many}", "Failed to bind properties under 'pool.max' to int",
         "pool: [", "cannot read " + BASE,
         GOOD + "limits.rate: fast", "'limits.rate'",
+        GOOD + "queue.size: 10", "queue.size: ",
         GOOD + "repeat: twice", "${repeat:1}",
         GOOD + "greeting: ${missing}", "Could not resolve placeholder 'missing'",
         GOOD + "logging.level.shop: loud", "loud is none of").forEach((file, message) -> {
@@ -162,6 +163,33 @@ class RefresherTest {
     assertThrows(RuntimeException.class, () -> apply(BASE, "pool: {min: 2, max: 3}\nlimits.rate: 9\ngreeting: rude"));
     assertEquals(7, context.getBean(Shop.Limits.class).getRate());
     assertEquals(Set.of(), context.getBean(ContextRefresher.class).refresh());
+    assertEquals("hello 1-10", greeting());
+  }
+
+  @Test
+  void aChangeIsUndoneAfterAnErrorOfAListener() throws IOException {
+    run(save(copy(BASE, GOOD)));
+    context.addApplicationListener(event -> {
+      if (event instanceof EnvironmentChangeEvent && context.getEnvironment().containsProperty("greeting")) {
+        throw new AssertionError();
+      }
+    });
+    assertThrows(AssertionError.class, () -> apply(BASE, GOOD + "greeting: hi"));
+    assertEquals(List.of("none"), values("greeting"));
+  }
+
+  @Test
+  void aLazyServiceRejectsAChangeToo() throws IOException {
+    Map<String, String> properties = new TreeMap<>(save(copy(BASE, GOOD)));
+    properties.put("spring.main.lazy-initialization", "true");
+    run(properties);
+    assertThrows(RuntimeException.class, () -> apply(BASE, GOOD + "greeting: rude"));
+    assertEquals("hello 1-10", greeting());
+  }
+
+  @Test
+  void anImportInGroveCannotFailAStart() throws IOException {
+    run(save(copy(BASE, GOOD + "spring.config.import: grove:/shop/typo")));
     assertEquals("hello 1-10", greeting());
   }
 

@@ -76,6 +76,14 @@ class ServiceIT {
     startService("hello 20-100"); // no run has seen these files
     applies(3, 30);
 
+    Cluster.kill(service);
+    await("the end of the reports", () -> cluster.must("members /shop/hosts").isEmpty());
+    write(2, 3, "rude");
+    cluster.must("import files /shop/files");
+    launch();
+    assertEquals(1, service.waitFor(), log()); // only a constructor refuses these files
+    startService("hello 3-30");
+
     cluster.killLeader();
     applies(4, 40);
     cluster.start();
@@ -127,7 +135,7 @@ class ServiceIT {
     assertTrue(result.status() == 1 && result.output().contains(message), result.output() + log());
   }
 
-  private void startService(String greeting) throws Exception {
+  private void launch() throws IOException {
     service = new ProcessBuilder(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
         "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", System.getProperty("java.class.path"), Shop.class.getName(),
         "--server.address=127.0.0.1", "--server.port=" + port, "--management.endpoint.health.show-details=always",
@@ -138,6 +146,10 @@ class ServiceIT {
         .redirectErrorStream(true)
         .redirectOutput(directory.resolve("service.log").toFile())
         .start();
+  }
+
+  private void startService(String greeting) throws Exception {
+    launch();
     await("the start", () -> log().contains("Started Shop") || !service.isAlive());
     assertTrue(service.isAlive(), log());
     assertEquals(greeting, get("/"), log());

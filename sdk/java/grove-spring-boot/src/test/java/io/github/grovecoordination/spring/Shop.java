@@ -12,6 +12,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.cloud.context.config.annotation.RefreshScope;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
+import org.springframework.core.env.Environment;
 import org.springframework.validation.annotation.Validated;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RestController;
@@ -20,7 +21,7 @@ import org.springframework.web.bind.annotation.RestController;
 @Configuration(proxyBeanMethods = false)
 @EnableAutoConfiguration
 @EnableConfigurationProperties({Shop.Pool.class, Shop.Limits.class})
-@Import({Shop.Greeter.class, Shop.Api.class})
+@Import({Shop.Greeter.class, Shop.Api.class, Shop.Queue.class})
 class Shop {
   public static void main(String[] args) {
     SpringApplication.run(Shop.class, args);
@@ -50,6 +51,25 @@ class Shop {
 
     public void setRate(int rate) {
       this.rate = rate;
+    }
+  }
+
+  @Validated
+  @ConfigurationProperties("queue")
+  static class Queue {
+    @Max(9)
+    private int size;
+
+    Queue(Environment environment) {
+      size = environment.getActiveProfiles().length;
+    }
+
+    public int getSize() {
+      return size;
+    }
+
+    public void setSize(int size) {
+      this.size = size;
     }
   }
 
