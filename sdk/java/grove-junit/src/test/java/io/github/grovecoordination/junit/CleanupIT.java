@@ -46,6 +46,7 @@ class CleanupIT {
     String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
     ProcessBuilder builder = new ProcessBuilder(java, "-cp", System.getProperty("java.class.path"),
         "-Djava.io.tmpdir=" + temporary, "-D" + property, UsersTest.class.getName());
+    builder.environment().keySet().removeAll(List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS")); // Java would print them
     builder.environment().putAll(environment);
     return builder.redirectErrorStream(true).start();
   }
