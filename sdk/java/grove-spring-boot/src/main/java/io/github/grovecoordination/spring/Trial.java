@@ -150,16 +150,19 @@ final class Trial {
     handler = new ValidationBindHandler(handler, validators.toArray(Validator[]::new));
     Binder binder = new Binder(ConfigurationPropertySources.get(environment), new PropertySourcesPlaceholdersResolver(environment),
         conversion, beans::copyRegisteredEditorsTo);
-    T bound = binder.bindOrCreate(annotation.prefix(), target, handler);
+    T bound = target.getValue() == null
+        ? binder.bindOrCreate(annotation.prefix(), target, handler)
+        : binder.bind(annotation.prefix(), target, handler).orElseGet(target.getValue());
     if (bound instanceof Validator itself) {
-      binder.bindOrCreate(annotation.prefix(), target, new ValidationBindHandler(itself));
+      binder.bind(annotation.prefix(), target, new ValidationBindHandler(itself));
     }
-    return target.getValue() == null ? bound : target.getValue().get();
+    return bound;
   }
 
   /** Returns an instance without properties. A constructor can get other beans only when the context has started. */
   private <T> T instantiate(String name, Class<T> type) {
-    if (messages != null && beans.getBeanDefinition(name).getFactoryMethodName() == null && !ClassUtils.hasConstructor(type)) {
+    boolean needsBeans = Stream.of(type.getDeclaredConstructors()).allMatch(constructor -> constructor.getParameterCount() > 0);
+    if (needsBeans && messages != null && beans.getBeanDefinition(name).getFactoryMethodName() == null) {
       return type.cast(beans.autowire(type, ConfigurableListableBeanFactory.AUTOWIRE_CONSTRUCTOR, false));
     }
     return BeanUtils.instantiateClass(type);

@@ -136,6 +136,16 @@ class RefresherTest {
   }
 
   @Test
+  void aBeanWithAConstructorFollowsItsKeys() throws IOException {
+    run(save(copy(BASE, GOOD)));
+    Shop.Queue queue = context.getBean(Shop.Queue.class);
+    apply(BASE, GOOD + "queue.size: 5");
+    assertEquals(5, queue.getSize());
+    apply(BASE, GOOD);
+    assertEquals(1, queue.getSize());
+  }
+
+  @Test
   void aBadChangeIsRejectedBeforeAnythingChanges() throws IOException {
     run(save(copy(BASE, GOOD)));
     List<Object> events = new ArrayList<>();
@@ -149,7 +159,7 @@ class RefresherTest {
         GOOD + "repeat: twice", "${repeat:1}",
         GOOD + "greeting: ${missing}", "Could not resolve placeholder 'missing'",
         GOOD + "logging.level.shop: loud", "loud is none of").forEach((file, message) -> {
-          String cause = ConfigurationException.describe(assertThrows(RuntimeException.class, () -> apply(BASE, file)));
+          String cause = ConfigurationException.describe(assertThrows(RuntimeException.class, () -> apply(BASE, file), file));
           assertTrue(cause.contains(message), cause);
         });
     assertThrows(ConfigurationException.class, () -> context.getBean(Refresher.class).apply(Copy.EMPTY));
