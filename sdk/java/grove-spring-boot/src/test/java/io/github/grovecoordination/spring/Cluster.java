@@ -72,7 +72,7 @@ final class Cluster implements AutoCloseable {
 
   void killLeader() throws IOException, InterruptedException {
     String status = must("member list");
-    Matcher leader = Pattern.compile("n(\\d) .*leader").matcher(status);
+    Matcher leader = Pattern.compile("n(\\d) .*leads").matcher(status);
     assertTrue(leader.find(), status);
     kill(members[Integer.parseInt(leader.group(1)) - 1]);
   }
