@@ -14,8 +14,9 @@ import (
 // Report says what Run has changed, or would change.
 type Report struct {
 	RootWasOpen bool    `json:"root_was_open"`
-	Closed      []Group `json:"closed"` // the nodes that have inherited the ACL
-	Public      []Group `json:"public"` // the nodes that everyone can still read, because they have their own ACLs
+	Closed      []Group `json:"closed"`   // the nodes that have inherited the ACL
+	Public      []Group `json:"public"`   // the nodes that everyone can still read, because they have their own ACLs
+	Writable    []Group `json:"writable"` // the nodes whose data, children or ACL everyone can still change
 
 	// Lost has the permissions that clients lose unless an ACL names them. It is empty if only the root changes, has no data,
 	// and was read-only, because every client can still list the root.
@@ -57,6 +58,7 @@ func (all groups) sorted() []Group {
 // tally collects the results of walks.
 type tally struct {
 	closed, public groups
+	writable       groups
 	rootWasOpen    bool
 	lost           sdk.Perm
 	newACLs        [][]sdk.ACL // without duplicates
@@ -70,8 +72,11 @@ func (t *tally) add(n *node) {
 	case n.newACL != nil:
 		t.closed.add(n.path)
 		t.addLoss(n.newACL, sdk.PermRead)
-	case n.isPublic:
+	case n.public&sdk.PermRead != 0:
 		t.public.add(n.path)
+	}
+	if n.public&^sdk.PermRead != 0 {
+		t.writable.add(n.path)
 	}
 }
 
@@ -99,7 +104,7 @@ func (t *tally) refusals() error {
 
 func (t *tally) report(accounts []access.Account) *Report {
 	r := &Report{
-		RootWasOpen: t.rootWasOpen, Closed: t.closed.sorted(), Public: t.public.sorted(),
+		RootWasOpen: t.rootWasOpen, Closed: t.closed.sorted(), Public: t.public.sorted(), Writable: t.writable.sorted(),
 		Lost: access.Perms(t.lost), Accounts: []string{},
 	}
 	for _, account := range accounts {

@@ -65,7 +65,7 @@ func finish(ctx context.Context, w walker, t *tally, acl []sdk.ACL, stat sdk.Sta
 	if err != nil {
 		return fmt.Errorf("%w; repeat the command", err)
 	}
-	t.public = nil // the walk counts those nodes again
+	t.public, t.writable = nil, nil // the walk counts those nodes again
 	err = w.walk(ctx, t.add)
 	if err == nil {
 		err = t.refusals()

@@ -18,7 +18,7 @@ type node struct {
 	amongKeys      bool // the ACL of an ancestor names the clients of etcd's port
 
 	newACL   []sdk.ACL // nil if the node keeps its ACL
-	isPublic bool      // it keeps an ACL that lets everyone read
+	public   sdk.Perm  // what everyone may do, if the node has its own ACL
 	refusal  error     // of the new ACL, by a validator
 	children []*node
 }
@@ -66,9 +66,10 @@ func (w walker) visit(ctx context.Context, n *node) error {
 		return err
 	}
 	inherits := n.parentInherits && w.inheritable.has(acl) && stat.Aversion <= n.changesByServer(acl)
-	n.isPublic = !inherits && publicPerms(acl)&sdk.PermRead != 0
 	if inherits {
 		err = w.close(ctx, n, acl, &stat)
+	} else {
+		n.public = publicPerms(acl)
 	}
 	if errors.Is(err, sdk.CodeBadVersion) { // another client has just set the ACL
 		return w.visit(ctx, n)

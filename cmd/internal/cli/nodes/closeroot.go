@@ -43,6 +43,9 @@ func describeClosing(report *closeroot.Report, dryRun bool) (lines []string) {
 	for _, group := range report.Public {
 		lines = append(lines, "still readable by every user: "+describeGroup(group))
 	}
+	for _, group := range report.Writable {
+		lines = append(lines, "still writable by every user: "+describeGroup(group))
+	}
 	if report.Lost == 0 {
 		return append(lines, "nobody "+lose+"access")
 	}
