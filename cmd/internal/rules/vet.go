@@ -140,7 +140,7 @@ func (v *Vetting) Edit(wanted Edits) Change {
 		if was := new(Named); json.Unmarshal(current, was) == nil {
 			v.Warnings = append(v.Warnings, surprises(*was, Named{Rule: r})...)
 			switch keepsCode := r.Module != "" && wanted["module"] == nil && v.Edition == 0; {
-			case keepsCode && len(wanted) > 0:
+			case keepsCode && len(wanted) > 0 && !v.Renews:
 				r.Edition = was.Edition // the stored code may rely on the parents of etcd's keys
 			case keepsCode && was.Edition != r.Edition && v.override != "" && !v.AllowWeak:
 				return nil, fmt.Errorf("the stored module would no longer see the parents of etcd keys: pass a new build of the module, "+

@@ -16,6 +16,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/shared/wire"
 )
@@ -144,7 +145,8 @@ func (a *application) plan(ctx context.Context, c *client.Client, folder []*file
 	}
 	wanted := make([]rules.Wanted, len(folder))
 	for i, r := range folder {
-		if !from.KeepMeaning(&r.Named, r.keys) {
+		choosesNoReads := r.keys["reads"] != nil && r.HasOldDefaultReads() && describe(ctx, c).Level.Has(feature.Declarations)
+		if !from.KeepMeaning(&r.Named, r.keys) || choosesNoReads {
 			if err := spellOut(ctx, c, &r.Rule, r.Code); err != nil {
 				return nil, fmt.Errorf("%s: %w", r.file, err)
 			}

@@ -36,6 +36,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			v.Edition = from.edition
 			v.ForWrite(ctx, c, "--allow-weak")
 			wanted, m, err := from.read(ctx)
+			var widensReads bool
 			switch {
 			case err != nil:
 				return err
@@ -43,14 +44,12 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 				wanted["strict"] = rules.TrueOrNil(true)
 			case len(wanted)+len(exclude) == 0 && v.Edition == 0:
 				r, err := rules.Read(ctx, c, name)
-				if err == nil && r.HasOldDefaultReads() {
+				v.Renews = err != nil || !rules.IsRenewed(r.Rule)
+				if widensReads = err == nil && r.HasOldDefaultReads(); widensReads {
 					wanted["reads"] = defaultReads(ctx, c)
-					break
-				}
-				if err == nil && rules.IsRenewed(r.Rule) {
+				} else if !v.Renews {
 					return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 				}
-				v.Renews = true
 			}
 			change := func(current []byte) ([]byte, error) {
 				fitted, err := from.expressions.fit(wanted, from.flags, current)
@@ -74,7 +73,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 				if err == nil {
 					err = awaitModules(ctx, env.Out, c, name)
 				}
-				if err == nil && m != nil {
+				if err == nil && (m != nil || widensReads) {
 					noteTreeReads(ctx, env.Out, c, name)
 				}
 				return err
