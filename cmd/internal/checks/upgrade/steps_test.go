@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -126,13 +127,85 @@ func TestStepForEtcdLogins(t *testing.T) {
 		return errorOf(pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte("/leader"), Value: []byte("bob")}))
 	}
 	s.askAs("bob", "writes a private key", put)
-	s.awaitFindings(nil, `^problem +upgrade .* lose them: bob: .*'grove space add etcd /stores/keys --owner USER'$`)
+	s.awaitFindings(nil, `^problem +upgrade .* lose them: bob: .*'grove space add NAME /stores/keys --owner USER'$`)
 
 	s.restart(today)
 	s.refusesToConfirm("lose them: bob")
 	s.command(today, "space", "add", "etcd", "/stores/keys", "--owner", "bob")
 	s.command(today, "member", "upgrade")
 	s.askAs("bob", "writes its key again", put)
+}
+
+// A team's keys need no step below a private root. The step for a key beside them names that key, because spaces cannot nest.
+func TestStepForEtcdKeyBesideASpace(t *testing.T) {
+	t.Parallel()
+	release, today := programs(t)
+	s := newEtcdServer(t, "n1")
+	s.settings = append(s.settings, "--nats.enabled=false", "--etcd.private=true")
+	s.start(release)
+	addAccount(t, s.dial(super), "bob")
+	put := func(key string) {
+		s.askAs("bob", "writes "+key, func(ctx context.Context, conn *grpc.ClientConn) error {
+			return errorOf(pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte(key), Value: []byte("bob")}))
+		})
+	}
+	put("/teams/shop/price")
+	s.command(release, "space", "add", "shop", "/etcd/teams/shop", "--owner", "bob")
+	s.awaitFindings(nil, `^ok +upgrade `)
+	put("/secret")
+	s.awaitFindings(nil, `^problem +upgrade .* in /etcd/secret, .* lose them: bob: .*'grove space add NAME /etcd/secret --owner USER'$`)
+
+	s.restart(today)
+	s.command(today, "space", "add", "secret", "/etcd/secret", "--owner", "bob")
+	s.command(today, "member", "upgrade")
+	put("/teams/shop/price")
+	put("/secret")
+}
+
+// A file confirms that a module of the release needs no reads.
+func TestStepForReadsInAFile(t *testing.T) {
+	t.Parallel()
+	release, today := programs(t)
+	s := newServer(t, "n1", "--nats.enabled=false")
+	s.start(release)
+	folder := t.TempDir()
+	module, err := os.ReadFile(release.smallValidator())
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(folder, "m.wasm"), module, 0o644))
+	must(t, os.WriteFile(filepath.Join(folder, "blind.rule.yaml"), []byte("paths: [/blind]\nmodule: m.wasm\nreads: none\n"), 0o644))
+	s.command(release, "validator", "apply", "-f", folder)
+
+	s.restart(today)
+	s.command(today, "validator", "apply", "-f", folder, "--dry-run", "--exit-code")
+	s.command(today, "member", "upgrade")
+	s.awaitFindings(nil, `^warning +validators +the validator blind .* old node`)
+	s.command(today, "validator", "apply", "-f", folder)
+	s.awaitFindings(nil, `^ok +validators`)
+	s.command(today, "validator", "apply", "-f", folder, "--dry-run", "--exit-code")
+}
+
+// One upgrade gives the module of an outdated rule its reads, and renews the rule.
+func TestStepForAnOutdatedModule(t *testing.T) {
+	t.Parallel()
+	release, today := programs(t)
+	s := newServer(t, "n1", "--nats.enabled=false")
+	s.start(release)
+	s.command(release, "validator", "install", "old", "--path=/etcd/**", "--edition=1", "--module="+release.smallValidator())
+	s.awaitFindings(nil, `accept a write unchecked: old`, `are outdated.*: old`)
+
+	s.restart(today)
+	s.command(today, "member", "upgrade")
+	if _, err := s.try(today, "validator", "upgrade", "old"); !strings.Contains(fmt.Sprint(err), "--allow-weak") {
+		t.Fatalf("the upgrade hides the parents of keys from the module, and gives %v", err)
+	}
+	out, err := exec.CommandContext(t.Context(), today.grove(), "--server="+s.ZooKeeper, "--auth="+string(super.Secret), "--timeout=1m",
+		"validator", "upgrade", "old", "--allow-weak").CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "may read every node") {
+		t.Errorf("the upgrade gives %v and no note:\n%s", err, out)
+	}
+	if _, err := s.try(today, "validator", "upgrade", "old"); !strings.Contains(fmt.Sprint(err), "name what changes") {
+		t.Errorf("a second upgrade has something to do, and gives %v", err)
+	}
 }
 
 // A frontend reads a file of the member, which the sandbox forbids.
@@ -170,7 +243,12 @@ func TestStepForExternalNATS(t *testing.T) {
 	outdated := "--nats.url=nats://" + withVersion(t, external.Addr().String(), "2.11.4")
 	s := newServer(t, "n1")
 	s.start(release, outdated)
-	s.awaitFindings(nil, `^problem +upgrade .* will publish nothing .* 2\.11\.4 .* upgrade it`, `^warning +upgrade .* \$JS\.ACK\.>`)
+	s.awaitFindings(nil, `^warning +upgrade +unless nats.jetstream is false, .* will publish nothing .* 2\.11\.4 .* upgrade nats-server`,
+		`^warning +upgrade .* \$JS\.ACK\.>`, `!^problem|set nats.jetstream`)
+
+	s.stop()
+	s.start(today, outdated, "--nats.jetstream=false")
+	s.awaitFindings(nil, `^ok +nats `, `!can hide a gap`)
 
 	s.stop()
 	s.start(today, outdated)

@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/grove-coordination/grove/cmd/internal/access/closeroot"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -32,44 +30,26 @@ func checkEtcdLogins(ctx context.Context, c *Cluster) (doctor.Findings, error) {
 	if err != nil {
 		return nil, err
 	}
-	users, err := usersThatLoseKeys(ctx, session, root, &probes[i])
-	if err != nil || len(users) == 0 {
+	spaces, err := access.Do(ctx, session, access.Request{Do: access.ListSpaces})
+	if err != nil {
 		return nil, err
 	}
-	help := fmt.Sprintf("give each user of the keys a role, as with 'grove space add etcd %s --owner USER'", root)
+	accounts, err := access.Do(ctx, session, access.Request{Do: access.ListAccounts})
+	if err != nil {
+		return nil, err
+	}
+	w := keyWalker{client: session, root: root, spaces: spaces.Spaces, accounts: accounts.Accounts, hasSSO: len(probes[i].Providers) > 0}
+	paths, users, err := w.walk(ctx, maxKeys)
+	if len(paths) == 0 {
+		return nil, err
+	}
+	help := fmt.Sprintf("make each path a space, and give its users roles, as with 'grove space add NAME %s --owner USER'", paths[0])
 	return doctor.Findings{problem(help,
-		"a login at the etcd port no longer opens the private keys in %s, so these users lose them: %s", root, list(users))}, nil
+		"a login at the etcd port no longer opens the private keys in %s, so these users lose them: %s", list(paths), list(users))}, err
 }
 
 func admitsAllAtEtcd(p doctor.Probe) bool {
 	return p.Logins != nil && slices.Contains(slices.Concat(p.Logins.Exposed, p.Logins.Other), "etcd.listen")
-}
-
-func usersThatLoseKeys(ctx context.Context, session *client.Client, root string, p *doctor.Probe) (users []string, err error) {
-	acl, stat, err := session.GetACL(ctx, root)
-	if err != nil || stat.NumChildren == 0 {
-		return nil, err
-	}
-	spaces, err := access.Do(ctx, session, access.Request{Do: access.ListSpaces})
-	if err != nil || slices.ContainsFunc(spaces.Spaces, func(s access.Space) bool { return sdk.Below(root, s.Path) }) {
-		return nil, err
-	}
-	var private sdk.Perm
-	for _, entry := range acl {
-		if entry.Identity == tree.KeyClients {
-			private |= entry.Perms &^ sdk.PermAdmin // etcd's clients set no ACL
-		}
-	}
-	accounts, err := access.Do(ctx, session, access.Request{Do: access.ListAccounts})
-	for _, account := range accounts.Accounts {
-		if closeroot.Lacks(account, acl, private) {
-			users = append(users, account.Name)
-		}
-	}
-	if len(p.Providers) > 0 && closeroot.Lacks(access.Account{}, acl, private) {
-		users = append(users, "the SSO users")
-	}
-	return users, err
 }
 
 // maxSearched limits the nodes among which findKeyRoot searches.

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
@@ -23,7 +24,8 @@ import (
 var errNoDirectory = errors.New("the server does not name its ports: add conf to zookeeper.four_letter_words")
 
 // checkNATSVersion finds external NATS servers to which this release publishes nothing. Upgraded members say that
-// themselves. Until all are upgraded, the command asks the servers.
+// themselves. Until all are upgraded, the command asks the servers. It then only warns, because the last release does not
+// report nats.jetstream.
 func checkNATSVersion(ctx context.Context, c *Cluster) (found doctor.Findings, err error) {
 	if c.Report.Directory != nil && !c.Report.Directory.ExternalNATS {
 		return nil, nil
@@ -44,13 +46,18 @@ func checkNATSVersion(ctx context.Context, c *Cluster) (found doctor.Findings, e
 	if c.Report.Directory == nil {
 		return nil, errNoDirectory
 	}
+	finding := problem
+	if slices.ContainsFunc(c.Report.Members, func(m zookeeper.MemberReport) bool { return !c.isUpgraded(m.ID) }) {
+		finding = warning
+	}
 	err = nil
 	for server := range strings.SplitSeq(c.Report.Directory.URLs["external_nats"], ",") {
 		version, askErr := askVersion(ctx, server, c.Server)
 		if askErr != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", server, askErr))
-		} else if refusal := nats.CheckServerVersion(version); refusal != nil {
-			found = append(found, problem("", "the new release will publish nothing to %s: %v", server, refusal))
+		} else if nats.CheckServerVersion(version) != nil {
+			found = append(found, finding("if you use the stream, upgrade nats-server first; see 'grove manual nats-external'",
+				"unless nats.jetstream is false, the new release will publish nothing to %s, because nats-server %s %s", server, version, nats.HidesGaps))
 		}
 	}
 	return found, err
