@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Runs the command in its arguments in the current directory until standard input closes. Then it stops the command, and
 # deletes the directory. The kernel closes that pipe even if the JVM is killed.
 directory=$PWD
