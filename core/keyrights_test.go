@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/fsm"
+	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -64,7 +65,7 @@ func TestTheACLOfADeletedKeyOutlastsASnapshot(t *testing.T) {
 				for read, want := range map[sdk.KeyRead]string{
 					{Span: oneKey("/z/acl"), Revision: then}:                      c.secret,
 					{Span: sdk.KeyPrefix("/z/"), Revision: then}:                  c.secret,
-					{Span: sdk.KeyPrefix("/z/"), Revision: then, CountOnly: true}: c.secret,
+					{Span: sdk.KeyPrefix("/z/"), Revision: then, CountOnly: true}: c.deletedByAll,
 					{Span: oneKey("/z/acl"), Revision: then + 1}:                  "shown",
 					{Span: oneKey("/a"), Revision: then}:                          c.deletedByAll,
 					{Span: oneKey("/kept/k"), Revision: then}:                     "shown",
@@ -81,6 +82,45 @@ func TestTheACLOfADeletedKeyOutlastsASnapshot(t *testing.T) {
 				}
 				w.readsKeys([]sdk.Identity{sdk.Super}, request, "/z/acl=4")
 			})
+		})
+	}
+}
+
+func TestCertificatesKeepTheirRevisionsDuringAnUpgrade(t *testing.T) {
+	for _, forgets := range []bool{false, true} {
+		simulate(t, func(t *testing.T) {
+			w := openTeams(t)
+			certificate := []sdk.Identity{tree.KeyClients, {Scheme: "x509", ID: "CN=kube-apiserver"}}
+			setACL := func(path string, reader sdk.Identity) {
+				w.root.must(sdk.Op{Kind: sdk.OpSetACL, Path: path, Version: -1, ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: reader}}})
+			}
+			w.root.must(create("/etcd", ""))
+			w.root.must(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/etcd"})
+			w.root.must(overwriteKey("/etcd", fmt.Sprintf(`{"czxid":%d}`, w.root.ask(get("/etcd")).Result.Stat.Czxid)))
+			w.root.must(onKeys(putKey("/pods/b", "2")))
+			setACL("/etcd", tree.KeyClients)
+			private := create("/etcd/pods/a", "1")
+			private.ACL = []sdk.ACL{{Perms: sdk.PermAll, Identity: tree.KeyClients}}
+			w.root.must(private)
+			then := w.readsKeys([]sdk.Identity{sdk.Super}, sdk.KeyRequest{Span: oneKey("/pods/a")}, "/pods/a=1")
+			w.root.must(onKeys(deleteKeys(oneKey("/pods/a"))))
+			w.reload(8, forgets)
+			expect := func(when string, who []sdk.Identity, want string) {
+				for _, span := range []sdk.KeySpan{oneKey("/pods/a"), sdk.KeyPrefix("/pods/")} {
+					if err := w.node.CheckKeys(t.Context(), etcd, who, []sdk.KeyRead{{Span: span, Revision: then}}); outcomeOf(err) != want {
+						t.Errorf("%s, %+v: %v, want %s", when, span, err, want)
+					}
+				}
+			}
+
+			expect("during the upgrade", certificate, "shown")
+			expect("an anonymous client", []sdk.Identity{tree.KeyClients, sdk.Anyone}, "compacted")
+			expect("an account", append(w.login("bill"), tree.KeyClients), "compacted")
+			setACL("/etcd", sdk.Anyone)
+			expect("under an open root", certificate, "compacted")
+			setACL("/etcd", tree.KeyClients)
+			w.reload(feature.Newest, false)
+			expect("after the upgrade", certificate, "compacted")
 		})
 	}
 }

@@ -358,7 +358,7 @@ func (g *keyGet) shows(s *fsm.State, key string) bool {
 		return false
 	}
 	return fsm.ShowsKey(s, g.login.who, g.root.Path(key), true) && (g.Query.Revision <= 0 || g.ignoresACLs(s) ||
-		!s.CheckDeletedKeys(g.login.who, g.root, sdk.KeySpan{Start: key}, g.Query.Revision).Refused)
+		!s.CheckDeletedKeys(g.login.who, g.root, sdk.KeyRead{Span: sdk.KeySpan{Start: key}, Revision: g.Query.Revision}).Refused)
 }
 
 // ignoresACLs reports whether roles alone decide what the client reads. The caller holds the state.
@@ -371,7 +371,8 @@ func (g *keyGet) checkUnknownDeletions(ctx context.Context) error {
 	var needed []revisions.Undeleted
 	g.reader.store.View(func(s *fsm.State) {
 		for _, part := range g.parts {
-			if until := s.CheckDeletedKeys(g.login.who, g.root, part, g.Query.Revision).UnknownUntil; until > 0 && !g.ignoresACLs(s) {
+			read := sdk.KeyRead{Span: part, Revision: g.Query.Revision}
+			if until := s.CheckDeletedKeys(g.login.who, g.root, read).UnknownUntil; until > 0 && !g.ignoresACLs(s) {
 				needed = append(needed, revisions.Undeleted{Span: part, After: g.Query.Revision, Until: until})
 			}
 		}
@@ -464,7 +465,7 @@ func (c keyCheck) checkDeleted(ctx context.Context, reads []sdk.KeyRead) error {
 			continue
 		}
 		var verdict deletedkeys.Verdict
-		c.store.View(func(s *fsm.State) { verdict = s.CheckDeletedKeys(c.who, c.root, read.Span, read.Revision) })
+		c.store.View(func(s *fsm.State) { verdict = s.CheckDeletedKeys(c.who, c.root, read) })
 		if verdict.Refused {
 			return sdk.CodeNoAuth
 		}

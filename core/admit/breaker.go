@@ -24,7 +24,7 @@ type breaker struct {
 	faults int           // since the module last judged a write
 	next   time.Time     // when the module may run for one more write, in a quarantine
 	rest   time.Duration // from one write to the next
-	last   string        // fault, ever
+	last   string        // fault, ever; it may quote a private node
 	times  int           // that it was quarantined
 
 	suspects map[int64]bool // sessions of the faults
@@ -39,7 +39,7 @@ func (b *breaker) turn(session int64) (wait time.Duration, err error) {
 	}
 	now := time.Now()
 	if wait = max(b.next.Sub(now), 0); wait > turnWait {
-		return 0, fmt.Errorf("the module is quarantined, because it failed on the last %d writes; its last error: %s", b.faults, b.last)
+		return 0, fmt.Errorf("the module is quarantined, because it failed on the last %d writes", b.faults)
 	}
 	b.next = now.Add(wait + b.rest)
 	return wait, nil

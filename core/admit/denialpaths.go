@@ -17,22 +17,22 @@ func (r *Record) namedPath() string {
 	return r.Denial.Path
 }
 
-// aclOfPath returns the ACL of the node that a denial names, or of its nearest ancestor if it is missing. It returns nil if
-// everybody may read that node. The caller does not hold the state.
+// aclOfPath returns the ACL of the node that a denial names, or of its nearest ancestor if it is missing. It returns the open
+// ACL if everybody may read that node. The caller does not hold the state.
 func (d *Door) aclOfPath(r *Record) []sdk.ACL {
 	for path := r.namedPath(); path != ""; path, _ = sdk.SplitPath(path) {
 		node, acl := d.nodes.GetWithACL(path)
 		switch {
 		case !node.Present:
 		case mayRead(nil, acl):
-			return nil
+			return sdk.OpenACL()
 		case len(acl) > maxRecordEntries:
 			return acl[:maxRecordEntries:maxRecordEntries]
 		default:
 			return acl
 		}
 	}
-	return nil
+	return sdk.OpenACL()
 }
 
 // showsPath reports whether ACLs let a client know the path of a denial: it could read the node then, and can now. The
@@ -44,8 +44,17 @@ func (d *Door) showsPath(r *Record, who []sdk.Identity) (shows bool) {
 	path, now := r.namedPath(), d.aclOfPath(r)
 	d.roles.ViewAccounts(func(t *accounts.Table) {
 		space := t.SpaceOf(path)
-		shows = t.Permits(r.PathACL, who, path, sdk.PermRead) && t.Permits(now, who, path, sdk.PermRead) ||
+		shows = r.showedPath(t, who) && t.Permits(now, who, path, sdk.PermRead) ||
 			t.HasRight(who, access.RightRules) || space != nil && slices.Contains(t.Caller(who).Owns, space.Name)
 	})
 	return shows
+}
+
+// showedPath reports whether ACLs let a client read the node of a denial at that time. A record of 0.10.0 has that node's ACL
+// only among the ACLs of its reason.
+func (r *Record) showedPath(t *accounts.Table, who []sdk.Identity) bool {
+	if r.PathACL == nil {
+		return r.showedReason(who)
+	}
+	return t.Permits(r.PathACL, who, r.namedPath(), sdk.PermRead)
 }

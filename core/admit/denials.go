@@ -42,7 +42,7 @@ type Record struct {
 	Secret bool           // there were too many of them to keep
 	Trace  string         `json:",omitempty"` // of a module that has failed
 
-	PathACL []sdk.ACL `json:",omitempty"` // the result of Door.aclOfPath at that time
+	PathACL []sdk.ACL `json:",omitempty"` // the result of Door.aclOfPath at that time; nil from 0.10.0
 
 	Paths   []string // on which a reader of the reason needs a role, if they are in a space
 	Subject string   // for a refused rule, module or policy: the space or the subtree that it is about, or ""
@@ -180,7 +180,12 @@ func (d *Door) maySee(r *Record, who []sdk.Identity) bool {
 func (d *Door) aclsAllow(r *Record, who []sdk.Identity) bool {
 	_, now := d.nodes.GetWithACL(r.Denial.Path)
 	now = effectiveACL(d.roles, now, r.Denial.Path)
-	return !r.Secret && mayRead(who, now) && !slices.ContainsFunc(r.ACLs, func(acl []sdk.ACL) bool { return !mayRead(who, acl) })
+	return mayRead(who, now) && r.showedReason(who)
+}
+
+// showedReason reports whether ACLs let a client read the nodes of a record as they were then.
+func (r *Record) showedReason(who []sdk.Identity) bool {
+	return !r.Secret && !slices.ContainsFunc(r.ACLs, func(acl []sdk.ACL) bool { return !mayRead(who, acl) })
 }
 
 func mayRead(who []sdk.Identity, acl []sdk.ACL) bool { return tree.Permits(acl, who, sdk.PermRead) }

@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -37,5 +38,19 @@ func TestOnlyRecentDenialsAreAUse(t *testing.T) {
 	want := []usage.Use{{Resource: usage.Denials, Space: "shop", Amount: 2, Limit: 256}}
 	if got, later := log.uses(now), log.uses(now.Add(time.Minute)); !slices.Equal(got, want) || later != nil {
 		t.Errorf("now %v, and a minute later %v", got, later)
+	}
+}
+
+func TestAQuarantineQuotesNoEarlierFailure(t *testing.T) {
+	var b breaker
+	for range maxFaults {
+		b.failed(7, time.Second, errors.New("a private value"))
+	}
+	var err error
+	for i := 0; i < 100 && err == nil; i++ {
+		_, err = b.turn(7)
+	}
+	if err == nil || strings.Contains(err.Error(), "private") {
+		t.Errorf("a write that does not wait gets %v", err)
 	}
 }

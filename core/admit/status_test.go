@@ -294,3 +294,26 @@ func TestTheStatusReportsTroubleForAnHour(t *testing.T) {
 		expect(false, "")
 	})
 }
+
+func TestADenialOfTheLastReleaseHidesAPrivatePath(t *testing.T) {
+	w, _, _ := clumsy(t, "")
+	w.judge(set("/config/a", "bad"))
+	ann, bob := sdk.Identity{Scheme: sdk.SchemeSASL, ID: "ann"}, sdk.Identity{Scheme: sdk.SchemeSASL, ID: "bob"}
+	records := w.door.Records()
+	record := &records[0]
+	expect := func(what string, reader sdk.Identity, want int) {
+		if shown := w.door.Show(records, []sdk.Identity{reader}); len(shown) != want {
+			t.Errorf("%s: %s sees %+v", what, reader.ID, shown)
+		}
+	}
+
+	record.ACLs = [][]sdk.ACL{{{Perms: sdk.PermRead, Identity: ann}}}
+	expect("an open path with a private reason", bob, 1)
+	record.PathACL = nil
+	expect("an old record", ann, 1)
+	expect("an old record", bob, 0)
+	record.ACLs, record.Secret = nil, true
+	expect("an old record with too many ACLs", bob, 0)
+	record.Secret = false
+	expect("an old record of an open node", bob, 1)
+}

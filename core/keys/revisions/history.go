@@ -42,6 +42,8 @@ type history struct {
 	room      int      // the bytes that a new block reserves
 	failures  int      // the rounds in a row in which no member has sent what is missing
 	gone      bool     // the archive has replaced or dropped it
+
+	proven []Undeleted // by CheckUndeleted, oldest first
 }
 
 // idOf returns what names a root in the files. One transaction can create several roots.

@@ -1,9 +1,9 @@
 package revisions
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"math"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/state/fsm"
@@ -11,8 +11,11 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// maxSearched limits the events that CheckUndeleted looks at. Each KiB of a value counts as an event.
-const maxSearched = 1 << 18
+// A history remembers some true claims, so that only the first page of a list needs a search.
+const (
+	maxProven      = 64
+	maxProvenBytes = 4 << 10 // of the span of one claim
+)
 
 // Undeleted claims that no key of a span was deleted after one revision and up to another.
 type Undeleted struct {
@@ -24,40 +27,80 @@ func (u Undeleted) covers(e *event) bool {
 	return u.After < e.revision() && e.revision() <= u.Until && u.Span.Has(e.after.Key)
 }
 
+// implies reports whether a true claim proves a claim about one of its keys, or about the rest of its range.
+func (u Undeleted) implies(other Undeleted) bool {
+	within := u.Span.Has(other.Span.Start) && (other.Span.Single() || other.Span.End == u.Span.End)
+	return within && u.After <= other.After && other.Until <= u.Until
+}
+
 // CheckUndeleted returns a *sdk.KeysCompactedError unless the events prove all claims. The caller must not hold the state.
 func (k *Archive) CheckUndeleted(ctx context.Context, root sdk.KeyRoot, claims []Undeleted) error {
 	if len(claims) == 0 {
 		return nil
 	}
-	after, until := int64(math.MaxInt64), int64(0)
+	first := slices.MinFunc(claims, func(a, b Undeleted) int { return cmp.Compare(a.After, b.After) })
+	s, err := k.scanAfter(ctx, root, first.After)
+	if err != nil {
+		return err
+	}
+	return s.prove(ctx, claims)
+}
+
+// prove works like CheckUndeleted with a scan that begins at the oldest claim.
+func (s *scan) prove(ctx context.Context, claims []Undeleted) error {
+	if s.archive.hasProven(s.history, claims) {
+		return nil
+	}
+	until := int64(0)
 	var ranges []Undeleted
 	byKey := make(map[string][]Undeleted)
 	for _, claim := range claims {
-		after, until = min(after, claim.After), max(until, claim.Until)
+		until = max(until, claim.Until)
 		if claim.Span.Single() {
 			byKey[claim.Span.Start] = append(byKey[claim.Span.Start], claim)
 		} else {
 			ranges = append(ranges, claim)
 		}
 	}
-	s, err := k.scanAfter(ctx, root, after)
-	if err != nil {
-		return err
-	}
 	if len(claims) == 1 {
 		s.probe = probeOf(claims[0].Span)
 	}
-	searched := 0
-	err = s.run(ctx, until, func(e *event) bool {
-		searched += 1 + max(len(e.after.Data), len(e.before.Data))>>10
+	err := s.run(ctx, until, func(e *event) bool {
 		covers := func(claim Undeleted) bool { return claim.covers(e) }
 		refutes := e.endsKey() && (slices.ContainsFunc(byKey[e.after.Key], covers) || slices.ContainsFunc(ranges, covers))
-		return !refutes && searched < maxSearched
+		return !refutes
 	})
 	if errors.Is(err, errGap) || err == nil && s.at.revision < until {
 		return &sdk.KeysCompactedError{Floor: until}
 	}
+	if err == nil {
+		s.archive.noteProven(s.history, ranges)
+	}
 	return err
+}
+
+// hasProven reports whether earlier searches prove all claims.
+func (k *Archive) hasProven(h *history, claims []Undeleted) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, claim := range claims {
+		if !slices.ContainsFunc(h.proven, func(proven Undeleted) bool { return proven.implies(claim) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// noteProven remembers true claims instead of the oldest claims.
+func (k *Archive) noteProven(h *history, claims []Undeleted) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, claim := range claims {
+		if len(claim.Span.Start)+len(claim.Span.End) <= maxProvenBytes {
+			h.proven = append(h.proven, claim)
+		}
+	}
+	h.proven = slices.Delete(h.proven, 0, max(len(h.proven)-maxProven, 0))
 }
 
 // endsKey reports whether an event deletes its key. The same transaction may have created the key again.

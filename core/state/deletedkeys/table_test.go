@@ -40,7 +40,7 @@ func ask(t *testing.T, table *Table, questions ...question) {
 	for name, each := range map[string]*Table{"the table": table, "its snapshot": &loaded} {
 		for _, q := range questions {
 			permits := func(acl []sdk.ACL, _ string) bool { return slices.Equal(acl, readableBy(q.user)) }
-			if got := each.Check(etcd, q.span, q.revision, permits); got != q.want {
+			if got := each.Check(etcd, sdk.KeyRead{Span: q.span, Revision: q.revision}, permits); got != q.want {
 				t.Errorf("%s: %+v: got %+v", name, q, got)
 			}
 		}
@@ -62,6 +62,28 @@ func TestEachLifeOfAKeyKeepsItsACL(t *testing.T) {
 	)
 	table.Drop("/etcd")
 	ask(t, &table, question{"bob", key, 9, Verdict{}})
+}
+
+func TestACountDependsOnlyOnTheNodesAboveItsKeys(t *testing.T) {
+	var table Table
+	table.open(etcd).merge(Deletion{"/etcd/old/secret", 5, readableBy("ann")})
+	table.Add(etcd, Deletion{"/etcd/team/k", 10, readableBy("ann")})
+	table.Add(etcd, Deletion{"/etcd/folder/bob", 20, readableBy("bob")})
+	table.Add(etcd, Deletion{"/etcd/folder", 20, readableBy("ann")})
+	permitsBob := func(acl []sdk.ACL, _ string) bool { return slices.Equal(acl, readableBy("bob")) }
+	for span, want := range map[sdk.KeySpan]Verdict{
+		sdk.KeyPrefix("/team/"):             {},
+		sdk.KeyPrefix("/old/"):              {},
+		sdk.KeyPrefix("/folder/bob/x"):      {},
+		sdk.KeyPrefix("/old/secret/"):       {UnknownUntil: 5},
+		sdk.KeyPrefix("/folder/"):           {Refused: true},
+		{Start: "/a", End: "/folder/name/"}: {Refused: true}, // counts would tell the names in the folder
+		{Start: "/team/k"}:                  {Refused: true},
+	} {
+		if got := table.Check(etcd, sdk.KeyRead{Span: span, Revision: 1, CountOnly: true}, permitsBob); got != want {
+			t.Errorf("%+v: got %+v, want %+v", span, got, want)
+		}
+	}
 }
 
 func TestAFullTableStillDoubtsTheReadersThatAnACLRefused(t *testing.T) {

@@ -1,7 +1,11 @@
 package fsm
 
 import (
+	"slices"
+
+	"github.com/grove-coordination/grove/core/auth/accounts"
 	"github.com/grove-coordination/grove/core/state/deletedkeys"
+	"github.com/grove-coordination/grove/core/state/feature"
 	"github.com/grove-coordination/grove/core/state/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -65,15 +69,29 @@ func (s *State) inferDeletedKeysOf(root deletedkeys.Root, newest int64) {
 	}
 }
 
-// CheckDeletedKeys says whether a client could read the keys of a span that were deleted after a revision.
-func (s *State) CheckDeletedKeys(who []sdk.Identity, root sdk.KeyRoot, span sdk.KeySpan, revision int64) deletedkeys.Verdict {
-	verdict := s.deletedKeys.Check(s.keyRoot(string(root)), span, revision, func(acl []sdk.ACL, path string) bool {
+// CheckDeletedKeys says whether a client could read the keys of a read that were deleted after its revision.
+func (s *State) CheckDeletedKeys(who []sdk.Identity, root sdk.KeyRoot, read sdk.KeyRead) deletedkeys.Verdict {
+	readsUnknown := s.readsUnknownKeys(who, root)
+	verdict := s.deletedKeys.Check(s.keyRoot(string(root)), read, func(acl []sdk.ACL, path string) bool {
+		if acl == nil {
+			return readsUnknown
+		}
 		return tree.PermitsAt(s.Accounts, acl, who, path, sdk.PermRead) || tree.SpaceAllows(s.Tree, s.Accounts, who, path, sdk.PermRead)
 	})
-	if verdict.UnknownUntil > 0 && span.Single() && s.hasKeySince(root, span.Start, revision) {
+	if verdict.UnknownUntil > 0 && read.Span.Single() && s.hasKeySince(root, read.Span.Start, read.Revision) {
 		verdict.UnknownUntil = 0
 	}
 	return verdict
+}
+
+// readsUnknownKeys reports whether a client may read the deleted keys whose ACLs are unknown. Until snapshots have those ACLs,
+// every restart loses them. Meanwhile the certificates for which a root is private keep their lists and watches.
+func (s *State) readsUnknownKeys(who []sdk.Identity, root sdk.KeyRoot) bool {
+	if s.Level.Has(feature.DeletedKeys) || !slices.Contains(who, tree.KeyClients) {
+		return false
+	}
+	_, acl := tree.NearestACL(s.Tree, string(root))
+	return IsPrivate(acl) && !tree.IsAnonymousKeyClient(who) && !accounts.HasOwnAccount(who)
 }
 
 // hasKeySince reports whether a key has existed without a break since a revision.
