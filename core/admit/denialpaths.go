@@ -17,8 +17,8 @@ func (r *Record) namedPath() string {
 	return r.Denial.Path
 }
 
-// aclOfPath returns the ACL of the node that a denial names, or of its nearest ancestor if it is missing. It returns the open
-// ACL if everybody may read that node. The caller does not hold the state.
+// aclOfPath returns the ACL of the node that a denial names, or of its nearest ancestor if it is missing. It returns the
+// open ACL if every client may read that node. The caller does not hold the state.
 func (d *Door) aclOfPath(r *Record) []sdk.ACL {
 	for path := r.namedPath(); path != ""; path, _ = sdk.SplitPath(path) {
 		node, acl := d.nodes.GetWithACL(path)
@@ -50,8 +50,8 @@ func (d *Door) showsPath(r *Record, who []sdk.Identity) (shows bool) {
 	return shows
 }
 
-// showedPath reports whether ACLs let a client read the node of a denial at that time. A record of 0.10.0 has that node's ACL
-// only among the ACLs of its reason.
+// showedPath reports whether ACLs let a client read the node of a denial at that time. A record of 0.10.0 has that
+// node's ACL only among the ACLs of its reason.
 func (r *Record) showedPath(t *accounts.Table, who []sdk.Identity) bool {
 	if r.PathACL == nil {
 		return r.showedReason(who)

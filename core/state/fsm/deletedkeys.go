@@ -84,8 +84,8 @@ func (s *State) CheckDeletedKeys(who []sdk.Identity, root sdk.KeyRoot, read sdk.
 	return verdict
 }
 
-// readsUnknownKeys reports whether a client may read the deleted keys whose ACLs are unknown. Until snapshots have those ACLs,
-// every restart loses them. Meanwhile the certificates for which a root is private keep their lists and watches.
+// readsUnknownKeys reports whether a client may read the deleted keys whose ACLs are unknown. Until snapshots have those
+// ACLs, every restart loses them. Meanwhile the certificates for which a root is private keep their lists and watches.
 func (s *State) readsUnknownKeys(who []sdk.Identity, root sdk.KeyRoot) bool {
 	if s.Level.Has(feature.DeletedKeys) || !slices.Contains(who, tree.KeyClients) {
 		return false
