@@ -21,8 +21,8 @@ const (
 	firstRefusals   = 3
 	refusalInterval = time.Minute
 	// The refusals of all logins have these limits.
-	refusalsPerSecond rate.Limit = 1
-	refusalBurst                 = 20
+	refusalsPerSecond = 1
+	refusalBurst      = 20
 	// maxLoggedKey is the number of bytes of a key that the log gets.
 	maxLoggedKey = 200
 )
