@@ -9,7 +9,7 @@ import (
 
 // etcd's port gives its clients the identity tree.KeyClients, which stored ACLs, leases and rules name. With
 // feature.KeysByRoles that identity adds no right in a space, because its entries count there for the clients of all ports.
-// Outside spaces no role could keep strangers out, so there it stands for that port's certificates.
+// Outside spaces no role could keep strangers out, so there the identity matches that port's certificates.
 // Those that the configuration names have the same keys at every port; see Listed.
 
 var _ tree.KeyRoles = (*Table)(nil)

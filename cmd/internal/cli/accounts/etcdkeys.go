@@ -45,7 +45,7 @@ func pathOf(ctx context.Context, env *cli.Env, text string) (string, error) {
 	return sdk.KeyRoot(report.Directory.EtcdRoot).Path(key), nil
 }
 
-// subtreeOf works like pathOf for the root of a subtree. The prefix etcd:KEY/ stands for the subtree of KEY.
+// subtreeOf works like pathOf for the root of a subtree. The prefix etcd:KEY/ selects the subtree of KEY.
 func subtreeOf(ctx context.Context, env *cli.Env, text string) (string, error) {
 	if !strings.HasPrefix(text, keyMark) {
 		return text, nil
