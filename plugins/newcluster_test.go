@@ -133,6 +133,16 @@ var useOfGrant = map[string]func(c *newCluster) error{
 	"leases": func(c *newCluster) error {
 		return errorOf(c.owner().Do(c.ctx, sdk.Op{Kind: sdk.OpGrantLease, TTL: 60_000, ACL: sdk.OpenACL()}))
 	},
+	"reports": func(c *newCluster) error {
+		owner := c.owner()
+		granted, err := owner.Do(c.ctx, sdk.Op{Kind: sdk.OpGrantLease, TTL: 60_000})
+		if err != nil {
+			return err
+		}
+		lease := granted.Attributes.Lease
+		path := fmt.Sprintf("/kv/shop/hosts/web@%x", lease)
+		return errorOf(owner.Do(c.ctx, sdk.Op{Kind: sdk.OpPut, Path: path, Lease: lease, Parents: sdk.ModeContainer}))
+	},
 	"tokens": func(c *newCluster) error {
 		password, _ := access.HashPassword("ann", "secret", false)
 		c.manage(access.Request{Do: access.AddAccount, Name: "ann", Password: password})
