@@ -304,6 +304,23 @@ func TestMemberThatIsAloneFoundsAClusterAgain(t *testing.T) {
 	})
 }
 
+func TestMemberNotesTheVotersWhenItStops(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 1, noteVotersBesideData, func(t *testing.T, c *testNodes) {
+		n1, _, _ := c.grow()
+		c.makeLeader(n1)
+		pass(callWithin)
+		_, err := n1.log.Remove(soon(t), "n3", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.stop(n1)
+		if text, err := os.ReadFile(n1.cfg.VotersFile); !strings.HasSuffix(string(text), "\nn1=n1:2888,n2=n2:2888\n") {
+			t.Errorf("n1 has noted %q: %v", text, err)
+		}
+	})
+}
+
 func TestGrownMemberWarnsOnlyIfItCannotNoteTheVoters(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]int{"last-voters": 0, "missing/last-voters": 1, "": 1} {

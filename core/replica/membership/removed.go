@@ -39,6 +39,9 @@ func (w *leaderWatch) watchMembership() {
 			w.askAboutSelf(seconds > 3)
 		}
 	}
+	if w.noted != "" { // the voters may have changed in the last second
+		w.noteVoters()
+	}
 }
 
 // askAboutSelf notes why this node has no leader, if another node knows. A leader that has only just reached this node again
