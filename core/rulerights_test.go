@@ -652,6 +652,31 @@ func TestNewSpaceInheritsNothingOfTheOneBefore(t *testing.T) {
 	})
 }
 
+func TestStatusOfAPrivateRuleHidesItsPatterns(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := &teams{t: t, node: openNode(t, Config{ID: "n1"})}
+		awaitLevel(t, w.node)
+		w.do(access.Request{Do: access.AddRole, Name: "rulers", Rights: []access.Right{access.RightRules}})
+		for name, roles := range map[string][]string{"olga": {"rulers"}, "ada": {"admin"}, "nora": nil} {
+			w.do(access.Request{Do: access.AddAccount, Name: name, Roles: roles})
+		}
+		ada := w.as("ada")
+		ada.putRule("r", `{"cel": "true", "paths": ["/merger/**"], "exclude": ["/merger/acme"]}`)
+		sees := func(name string) bool {
+			return strings.Contains(fmt.Sprint(w.node.RulesFor(w.login(name))[0]), "/merger")
+		}
+		if !sees("nora") {
+			t.Error("an open rule hides its patterns")
+		}
+		ada.must(sdk.Op{Kind: sdk.OpSetACL, Path: admit.RulesRoot + "/r", Version: sdk.AnyVersion, ACL: []sdk.ACL{{Identity: sdk.Anyone}}})
+		for name, want := range map[string]bool{"olga": true, "ada": true, "nora": false} {
+			if sees(name) != want {
+				t.Errorf("%s sees the patterns: %t", name, !want)
+			}
+		}
+	})
+}
+
 func TestTeamLearnsNoNameOfAnotherFromRules(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := openTeams(t)

@@ -10,6 +10,7 @@ import (
 	"github.com/grove-coordination/grove/core/auth/accounts"
 	"github.com/grove-coordination/grove/core/base/histogram"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // RuleStatus is how a rule does on this node. The counts go on when the rule changes.
@@ -87,11 +88,16 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 		if len(set.spaces) > 0 && !d.mayReadAll(who, sdk.JoinPath(RulesRoot, r.Name)) {
 			continue
 		}
-		status := r.status(time.Now())
+		status, showsPatterns := r.status(time.Now()), d.showsPatterns(r, who)
+		if !showsPatterns {
+			status.Paths, status.Exclude = []string{}, nil
+		}
 		if status.Ready {
 			if hidden := d.hiddenHash(r); hidden != "" {
 				status.Weak, status.Upgradable, status.Accepted = hidden, false, false
 			}
+		}
+		if status.Ready && showsPatterns {
 			d.tellOfKeys(r, who, &status)
 		}
 		if r.space == "" && len(set.spaces) > 0 && !sdk.IsSuper(who) || r.space != "" && !d.mayReadAll(who, r.within) {
@@ -115,6 +121,19 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 		list = append(list, status)
 	}
 	return list
+}
+
+// showsPatterns reports whether a client may read the node of a rule, or manages all rules. Patterns can name private nodes.
+func (d *Door) showsPatterns(r *active, who []sdk.Identity) (shows bool) {
+	if sdk.IsSuper(who) || r.space != "" { // RulesFor has checked the roles in that space
+		return true
+	}
+	path := sdk.JoinPath(RulesRoot, r.Name)
+	_, acl := d.nodes.GetWithACL(path)
+	d.roles.ViewAccounts(func(t *accounts.Table) {
+		shows = t.Permits(acl, who, path, sdk.PermRead) || t.HasRight(who, access.RightRules)
+	})
+	return shows
 }
 
 // isProved reports whether a client has an identity only after a login that the server has checked.
