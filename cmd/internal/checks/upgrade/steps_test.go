@@ -151,7 +151,7 @@ func TestStepForEtcdKeyBesideASpace(t *testing.T) {
 	}
 	put("/teams/shop/price")
 	s.command(release, "space", "add", "shop", "/etcd/teams/shop", "--owner", "bob")
-	s.awaitFindings(nil, `^ok +upgrade `)
+	s.awaitFindings(nil, `^warning +upgrade .* no longer create etcd keys outside spaces: bob: `, `!^problem +upgrade`)
 	put("/secret")
 	s.awaitFindings(nil, `^problem +upgrade .* in /etcd/secret, .* lose them: bob: .*'grove space add NAME /etcd/secret --owner USER'$`)
 

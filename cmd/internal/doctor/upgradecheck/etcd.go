@@ -40,12 +40,32 @@ func checkEtcdLogins(ctx context.Context, c *Cluster) (doctor.Findings, error) {
 	}
 	w := keyWalker{client: session, root: root, spaces: spaces.Spaces, accounts: accounts.Accounts, hasSSO: len(probes[i].Providers) > 0}
 	paths, users, err := w.walk(ctx, maxKeys)
+	if len(paths) == 0 && err == nil {
+		return checkNewKeys(ctx, w)
+	}
 	if len(paths) == 0 {
 		return nil, err
 	}
 	help := fmt.Sprintf("make each path a space, and give its users roles, as with 'grove space add NAME %s --owner USER'", paths[0])
+	if w.isAboveSpace(paths[0]) {
+		help = fmt.Sprintf("spaces cannot nest, so move the key of %s into a space, or delete that key", paths[0])
+	}
 	return doctor.Findings{problem(help,
 		"a login at the etcd port no longer opens the private keys in %s, so these users lose them: %s", list(paths), list(users))}, err
+}
+
+// checkNewKeys warns of a private root that has no key outside spaces now. A lock has a key only while a client holds it.
+func checkNewKeys(ctx context.Context, w keyWalker) (doctor.Findings, error) {
+	if len(w.outsideSpaces([]string{w.root})) == 0 {
+		return nil, nil
+	}
+	acl, _, err := w.client.GetACL(ctx, w.root)
+	users := w.losers(acl)
+	if len(users) == 0 {
+		return nil, err
+	}
+	help := fmt.Sprintf("if they use locks or leased keys there, add a space, as with 'grove space add NAME %s/PREFIX --owner USER'", w.root)
+	return doctor.Findings{warning(help, "these users can no longer create etcd keys outside spaces: %s", list(users))}, nil
 }
 
 func admitsAllAtEtcd(p doctor.Probe) bool {

@@ -19,6 +19,7 @@ const maxKeys = 100_000
 // aclReader has the requests that keyWalker sends.
 type aclReader interface {
 	subtree.ChildLister
+	Get(ctx context.Context, path string) ([]byte, sdk.Stat, error)
 	GetACL(ctx context.Context, path string) ([]sdk.ACL, sdk.Stat, error)
 }
 
@@ -31,7 +32,7 @@ type keyWalker struct {
 	hasSSO   bool
 }
 
-// keyNode holds either the users that lose a node, or the paths of its children.
+// keyNode holds the users that lose a node, and the paths of the children that the walk must read.
 type keyNode struct {
 	losers, children []string
 }
@@ -75,16 +76,27 @@ func (w keyWalker) outsideSpaces(paths []string) []string {
 	})
 }
 
-// visit ignores the ACL of an empty root, and of a node above a space, whose users need only their roles.
+// isAboveSpace reports whether a node is an ancestor of a space.
+func (w keyWalker) isAboveSpace(path string) bool {
+	return slices.ContainsFunc(w.spaces, func(s access.Space) bool { return sdk.Below(s.Path, path) })
+}
+
+// visit ignores the ACL of an empty root, and of a node above a space unless it is a key. A team needs only its roles.
 func (w keyWalker) visit(ctx context.Context, path string) (n keyNode, _ error) {
 	acl, stat, err := w.client.GetACL(ctx, path)
 	if err != nil || path == w.root && stat.NumChildren == 0 {
 		return n, err
 	}
-	if !slices.ContainsFunc(w.spaces, func(s access.Space) bool { return sdk.Below(s.Path, path) }) {
-		n.losers = w.losers(acl)
-	}
-	if len(n.losers) > 0 || stat.NumChildren == 0 {
+	n.losers = w.losers(acl)
+	if w.isAboveSpace(path) {
+		data, _, err := w.client.Get(ctx, path)
+		if err != nil {
+			return keyNode{}, err
+		}
+		if data == nil || path == w.root { // only a parent of keys
+			n.losers = nil
+		}
+	} else if len(n.losers) > 0 || stat.NumChildren == 0 {
 		return n, nil
 	}
 	names, _, err := w.client.Children(ctx, path)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/core/state/tree"
@@ -22,6 +23,14 @@ func (k keyTree) Children(_ context.Context, parent string) (names []string, sta
 		}
 	}
 	return names, stat, nil
+}
+
+// Get gives data only to the nodes whose names end with "key".
+func (k keyTree) Get(_ context.Context, node string) ([]byte, sdk.Stat, error) {
+	if strings.HasSuffix(node, "key") {
+		return []byte{}, sdk.Stat{}, nil
+	}
+	return nil, sdk.Stat{}, nil
 }
 
 func (k keyTree) GetACL(ctx context.Context, node string) ([]sdk.ACL, sdk.Stat, error) {
@@ -46,6 +55,7 @@ func TestPrivateKeysOutsideSpaces(t *testing.T) {
 		"a root in a space":       {keys: keyTree{"/e": true, "/e/a": true}, space: "/e", want: nothing},
 		"only keys in a space":    {keys: keyTree{"/e": true, "/e/t": true, "/e/t/a": true}, space: "/e/t/a", want: nothing},
 		"a key beside a space":    {keys: keyTree{"/e": true, "/e/a": true, "/e/ab": true}, space: "/e/a", want: "[/e/ab] [bob] <nil>"},
+		"a key above a space":     {keys: keyTree{"/e": true, "/e/key": true, "/e/key/a": true}, space: "/e/key/a", want: "[/e/key] [bob] <nil>"},
 		"too many keys":           {keys: large, want: "[] [] /e has more than 4 nodes outside spaces"},
 		"as many as the limit":    {keys: large, space: "/e/d", want: nothing},
 		"nobody who can lose any": {keys: large, role: access.AdminRole, want: nothing},
