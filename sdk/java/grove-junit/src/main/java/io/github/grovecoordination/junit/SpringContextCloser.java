@@ -5,6 +5,7 @@ import org.junit.platform.commons.support.AnnotationSupport;
 import org.springframework.test.annotation.DirtiesContext.HierarchyMode;
 import org.springframework.test.context.TestContext;
 import org.springframework.test.context.TestExecutionListener;
+import org.springframework.test.context.support.DependencyInjectionTestExecutionListener;
 
 /**
  * Closes the Spring application of a class that has a {@link GroveExtension}, before and after that class. Spring would
@@ -24,6 +25,7 @@ final class SpringContextCloser implements TestExecutionListener {
   private static void close(TestContext context) {
     if (usesGrove(context.getTestClass())) {
       context.markApplicationContextDirty(HierarchyMode.EXHAUSTIVE);
+      context.setAttribute(DependencyInjectionTestExecutionListener.REINJECT_DEPENDENCIES_ATTRIBUTE, true); // for PER_CLASS
     }
   }
 

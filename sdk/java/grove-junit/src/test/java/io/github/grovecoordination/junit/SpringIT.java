@@ -1,14 +1,17 @@
 package io.github.grovecoordination.junit;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
 
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.platform.testkit.engine.EngineTestKit;
+import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
@@ -30,9 +33,13 @@ class SpringIT {
     @Value("#{address}")
     String address;
 
+    @Autowired
+    ConfigurableApplicationContext application;
+
     @Test
     void theApplicationHasTheAddress() {
       assertEquals(grove.nats(), address);
+      assertTrue(application.isActive());
     }
   }
 

@@ -6,7 +6,9 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.beans.BeansException;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
@@ -64,18 +66,35 @@ final class Refresher extends ConfigDataContextRefresher {
     } else {
       trial = trial == null ? new Trial(getContext()).withOwnBeans() : trial;
       Map<String, Object> instances = trial.run(next.preview(environment), environment);
-      createScopedBeans(); // otherwise another thread could create a bean from two revisions
+      scopedBeans().forEach(this::tryToCreate); // otherwise another thread could create a bean from two revisions
       try {
         change(next, keys, instances);
       } catch (RuntimeException | Error e) { // the service's own code has failed
-        ConfigurableEnvironment preview = good.preview(environment);
-        change(good, keys, trial.run(preview, preview));
+        returnTo(good, keys);
         throw e;
       }
     }
     inUse = copy;
     keys.stream().filter(next::has).forEach(this::warnIfOverridden);
     return keys;
+  }
+
+  /** A bean can fail with the configuration in use, as when its database has gone. The change may be the repair. */
+  private void tryToCreate(String name) {
+    try {
+      getContext().getBean(name);
+    } catch (BeansException e) {
+      logger.debug("The configuration in use no longer creates " + name, e);
+    }
+  }
+
+  private void returnTo(Revision good, Set<String> keys) {
+    ConfigurableEnvironment preview = good.preview(getContext().getEnvironment());
+    try {
+      change(good, keys, trial.run(preview, preview));
+    } catch (RuntimeException e) { // the report must name the failure of the change
+      logger.error("The last good configuration fails too: " + ConfigurationException.describe(e));
+    }
   }
 
   private void warnIfOverridden(String key) {
@@ -99,7 +118,7 @@ final class Refresher extends ConfigDataContextRefresher {
     LogLevels.update(getContext(), keys);
     getContext().publishEvent(new EnvironmentChangeEvent(getContext(), keys));
     getScope().refreshAll();
-    createScopedBeans();
+    scopedBeans().forEach(getContext()::getBean);
   }
 
   /**
@@ -130,13 +149,11 @@ final class Refresher extends ConfigDataContextRefresher {
     return ConfigurationPropertyName.adapt(key, '.');
   }
 
-  private void createScopedBeans() {
+  /** Returns the beans that a change creates again. It ignores spring.main.lazy-initialization. */
+  private Stream<String> scopedBeans() {
     ConfigurableListableBeanFactory beans = getContext().getBeanFactory();
-    for (String name : beans.getBeanDefinitionNames()) {
-      boolean scoped = StartCheck.REFRESH_SCOPE.equals(beans.getBeanDefinition(name).getScope());
-      if (scoped && beans.findAnnotationOnBean(name, Lazy.class, false) == null) { // ignores spring.main.lazy-initialization
-        beans.getBean(name);
-      }
-    }
+    return Stream.of(beans.getBeanDefinitionNames())
+        .filter(name -> StartCheck.REFRESH_SCOPE.equals(beans.getBeanDefinition(name).getScope()))
+        .filter(name -> beans.findAnnotationOnBean(name, Lazy.class, false) == null);
   }
 }

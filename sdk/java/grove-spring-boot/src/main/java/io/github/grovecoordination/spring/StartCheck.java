@@ -6,7 +6,6 @@ import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.boot.context.event.ApplicationFailedEvent;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationContextAware;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -31,11 +30,6 @@ final class StartCheck implements BeanFactoryPostProcessor, ApplicationContextAw
     ConfigurableEnvironment environment = context.getEnvironment();
     Revision.of(startup.copy(), startup, environment).install(environment); // a later import can have replaced the copy
     startup.saved().filter(saved -> !saved.equals(startup.copy())).ifPresent(saved -> fallBackIfInvalid(startup, saved));
-    context.addApplicationListener(event -> {
-      if (event instanceof ApplicationFailedEvent && startup.saved().filter(saved -> !saved.equals(startup.copy())).isPresent()) {
-        startup.store().noteRejected(startup.copy()); // the next start uses the saved copy
-      }
-    });
     String source = startup.saved().isPresent() ? "from the saved copy " + startup.store() : "without the files in Grove";
     startup.fallbackCause().ifPresent(cause -> LOG.warn("Starting " + source + ": " + cause));
     for (String name : beans.getBeanDefinitionNames()) {

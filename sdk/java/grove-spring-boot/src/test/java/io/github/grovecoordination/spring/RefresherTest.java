@@ -52,6 +52,7 @@ class RefresherTest {
       context.close();
     }
     silent.close();
+    Shop.Greeter.refused = Set.of("rude");
   }
 
   private static Copy copy(String... pathsAndData) {
@@ -174,6 +175,16 @@ class RefresherTest {
     assertEquals(7, context.getBean(Shop.Limits.class).getRate());
     assertEquals(Set.of(), context.getBean(ContextRefresher.class).refresh());
     assertEquals("hello 1-10", greeting());
+  }
+
+  @Test
+  void aChangeRepairsABeanThatFailsWithTheLastGoodConfiguration() throws IOException {
+    run(save(copy(BASE, GOOD)));
+    Shop.Greeter.refused = Set.of("hello", "rude");
+    String cause = ConfigurationException.describe(assertThrows(RuntimeException.class, () -> apply(BASE, GOOD + "greeting: rude")));
+    assertTrue(cause.contains("the greeting is rude"), cause);
+    apply(BASE, GOOD + "greeting: hi");
+    assertEquals("hi 1-10", greeting());
   }
 
   @Test

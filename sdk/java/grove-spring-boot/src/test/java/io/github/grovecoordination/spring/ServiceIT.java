@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -78,11 +80,14 @@ class ServiceIT {
 
     Cluster.kill(service);
     await("the end of the reports", () -> cluster.must("members /shop/hosts").isEmpty());
-    write(2, 3, "rude");
+    write(2, 3, "hi");
     cluster.must("import files /shop/files");
-    launch();
-    assertEquals(1, service.waitFor(), log()); // only a constructor refuses these files
-    startService("hello 3-30");
+    try (ServerSocket taken = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+      launch();
+      assertEquals(1, service.waitFor(), taken + log());
+    }
+    startService("hi 2-3");
+    assertFalse(log().contains("from the saved copy"), log()); // the files have not caused that failure
 
     cluster.killLeader();
     applies(4, 40);

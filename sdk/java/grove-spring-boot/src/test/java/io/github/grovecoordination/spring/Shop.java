@@ -3,6 +3,7 @@ package io.github.grovecoordination.spring;
 import jakarta.validation.constraints.AssertTrue;
 import jakarta.validation.constraints.Max;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Value;
@@ -77,11 +78,13 @@ class Shop {
 
   @RefreshScope
   static class Greeter {
+    static volatile Set<String> refused = Set.of("rude");
+
     private final String text;
 
     Greeter(@Value("${greeting:hello}") String greeting, @Value("${repeat:1}") int repeat, Pool pool) {
-      if (greeting.equals("rude")) {
-        throw new IllegalArgumentException("the greeting is rude");
+      if (refused.contains(greeting)) {
+        throw new IllegalArgumentException("the greeting is " + greeting);
       }
       text = greeting.repeat(repeat) + " " + pool.min() + "-" + pool.max();
     }
