@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -45,9 +46,19 @@ func (c *Caller) LogRefusal(ctx context.Context, method string, span sdk.KeySpan
 			return
 		}
 		from := cmp.Or(client.Of(ctx), new(client.Client))
-		c.guard.log.Warn("permission denied", "user", c.user, "remote", from.Address, "method", method,
+		c.guard.log.Warn("permission denied", "user", c.loggedName(), "remote", from.Address, "method", method,
 			"key", shorten(span.Start), "range_end", shorten(span.End))
 	})
+}
+
+// loggedName returns the account of the caller, or else its user. All service accounts of a space have the same user.
+func (c *Caller) loggedName() string {
+	for _, id := range slices.Backward(c.proved) {
+		if slash := strings.LastIndexByte(id.ID, '/'); id.Scheme == sdk.SchemeCredential && slash > 0 {
+			return id.ID[:slash]
+		}
+	}
+	return c.user
 }
 
 // refusedSpan returns the keys of a request. Of a transaction it prefers a part that roles refuse.

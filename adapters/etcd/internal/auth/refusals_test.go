@@ -10,7 +10,20 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"golang.org/x/time/rate"
+
+	"github.com/grove-coordination/grove/sdk"
 )
+
+func TestRefusalNamesAServiceAccount(t *testing.T) {
+	var log strings.Builder
+	g := &Guard{log: slog.New(slog.NewTextHandler(&log, nil)), logged: rate.NewLimiter(refusalsPerSecond, refusalBurst)}
+	proved := []sdk.Identity{{Scheme: sdk.SchemeSASL, ID: "shop.web"}, {Scheme: sdk.SchemeCredential, ID: "shop.web/token-7.service"}}
+	c := &Caller{guard: g, user: "shop.*", proved: proved, logged: newRefusalLimit()}
+	c.LogRefusal(t.Context(), "Range", sdk.KeySpan{Start: "/secret"})
+	if !strings.Contains(log.String(), " user=shop.web ") {
+		t.Errorf("the log has %s", &log)
+	}
+}
 
 func TestAFloodOfRefusalsLeavesTheLogToOtherClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
