@@ -50,7 +50,8 @@ const (
 	checkInterval = 10 * time.Second
 	// shutOutWarning takes the root.
 	shutOutWarning = "clients without a login or a role cannot use the private keys in %s: give them accounts with roles and run " +
-		"'grove space add etcd %[1]s', or open the keys with 'grove setacl --recursive %[1]s world:anyone:cdrwa'"
+		"'grove space add etcd %[1]s' (if the keys already have spaces, add a space for each other prefix instead), " +
+		"or open the keys with 'grove setacl --recursive %[1]s world:anyone:cdrwa'"
 )
 
 // server wires the services of one store to a port.

@@ -127,7 +127,7 @@ func TestStepForEtcdLogins(t *testing.T) {
 		return errorOf(pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte("/leader"), Value: []byte("bob")}))
 	}
 	s.askAs("bob", "writes a private key", put)
-	s.awaitFindings(nil, `^problem +upgrade .* lose them: bob: .*'grove space add NAME /stores/keys --owner USER'$`)
+	s.awaitFindings(nil, `^problem +upgrade .* lose them: bob: .*'grove space add NAME /stores/keys --owner USER,USER'$`)
 
 	s.restart(today)
 	s.refusesToConfirm("lose them: bob")
@@ -153,7 +153,7 @@ func TestStepForEtcdKeyBesideASpace(t *testing.T) {
 	s.command(release, "space", "add", "shop", "/etcd/teams/shop", "--owner", "bob")
 	s.awaitFindings(nil, `^warning +upgrade .* no longer create etcd keys outside spaces: bob: `, `!^problem +upgrade`)
 	put("/secret")
-	s.awaitFindings(nil, `^problem +upgrade .* in /etcd/secret, .* lose them: bob: .*'grove space add NAME /etcd/secret --owner USER'$`)
+	s.awaitFindings(nil, `^problem +upgrade .* in /etcd/secret, .* lose them: bob: .*'grove space add NAME /etcd/secret --owner USER,USER'$`)
 
 	s.restart(today)
 	s.command(today, "space", "add", "secret", "/etcd/secret", "--owner", "bob")

@@ -46,7 +46,8 @@ func checkEtcdLogins(ctx context.Context, c *Cluster) (doctor.Findings, error) {
 	if len(paths) == 0 {
 		return nil, err
 	}
-	help := fmt.Sprintf("make each path a space, and give its users roles, as with 'grove space add NAME %s --owner USER'", paths[0])
+	help := fmt.Sprintf("make each path a space. A space at once refuses every account without a role, so name all users of "+
+		"the keys, as in 'grove space add NAME %s --owner USER,USER'", paths[0])
 	if w.isAboveSpace(paths[0]) {
 		help = fmt.Sprintf("spaces cannot nest, so move the key of %s into a space, or delete that key", paths[0])
 	}
