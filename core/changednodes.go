@@ -195,7 +195,7 @@ func (c *changedNodes) addTransaction(s *fsm.State, t sdk.Transaction, aclOf acl
 	return nil
 }
 
-// search reads the change log, and passes each transaction to add.
+// search reads the change log, and passes at least the transactions of the subtree to add.
 func (c *changedNodes) search(ctx context.Context, add func(*fsm.State, sdk.Transaction, aclFinder) error) error {
 	follower, err := c.node.follow(nil, sdk.Following{From: c.reply.After, Details: true}) // the details include the ACLs
 	if err != nil {
@@ -204,6 +204,9 @@ func (c *changedNodes) search(ctx context.Context, add func(*fsm.State, sdk.Tran
 	defer follower.Close()
 	reader := follower.(*feedReader)
 	reader.inspect = add
+	if c.request.Time == 0 { // the zxid of a time can be that of any subtree's transaction
+		reader.roots = []string{c.request.Path}
+	}
 	for batch := make([]sdk.Transaction, 256); reader.last < c.last; {
 		if _, err := reader.Next(ctx, batch); err != nil {
 			return err

@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,6 +29,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
+	"github.com/grove-coordination/grove/core/state/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -646,6 +648,64 @@ func TestChangedNodesRefusesAStrangerBeforeItsTurn(t *testing.T) {
 		reply := w.node.listChanged(ctx, sdk.Operator{}, ChangedRequest{Path: "/open", After: w.node.store.Zxid()})
 		if !tellsOnly(context.DeadlineExceeded)(reply) {
 			t.Errorf("beside another search: %+v", reply)
+		}
+	})
+}
+
+// countingKeys counts the blocks that are read from the files.
+type countingKeys struct {
+	testKeys
+	reads *atomic.Int32
+}
+
+func (k countingKeys) Decrypt(encrypted, context []byte) ([]byte, error) {
+	k.reads.Add(1)
+	return k.testKeys.Decrypt(encrypted, context)
+}
+
+func TestListOfAQuietSubtreeReadsOnlyItsBlocks(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		cfg, reads := withFiles(t), new(atomic.Int32)
+		cfg.Cipher = countingKeys{testKeys{"a"}, reads}
+		n := openNode(t, cfg)
+		fill(t, n, "/apps", 1)
+		for i := range 2 {
+			fill(t, n, fmt.Sprint("/apps/busy", i), 400)
+			fill(t, n, []string{"/apps/quiet", "/apps/quiet/a"}[i], 1)
+		}
+		fill(t, n, "/apps/last", 400)
+		readsOfList := func() int32 {
+			runtime.GC() // readers share a page until then
+			reads.Store(0)
+			reply := n.listChanged(t.Context(), sdk.Operator{}, ChangedRequest{Path: "/apps/quiet", Transactions: 20})
+			if len(reply.Transactions) != 2 || reply.More {
+				t.Errorf("%+v", reply)
+			}
+			return reads.Load()
+		}
+		const atMost = 2 + 2 // its own blocks, and those that a collection takes away between two steps
+		if got := readsOfList(); got > atMost {
+			t.Errorf("the list reads %d blocks", got)
+		}
+		saveSnapshot(t, n)
+		n = reopen(t, n, cfg)
+		if first, second := readsOfList(), readsOfList(); first < 50 || second > atMost {
+			t.Errorf("after a restart, the first list reads %d blocks, and the second %d", first, second)
+		}
+	})
+}
+
+func TestSearchSkipsOtherSubtreesInMemory(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		cfg := withFiles(t)
+		cfg.Feed.Bytes = 1 << 20
+		n := openNode(t, cfg)
+		from := fill(t, n, "/busy", 600)
+		c, seen := changedNodes{node: n, request: ChangedRequest{Path: "/quiet", After: from}}, 0
+		n.store.View(c.locate)
+		must(t, c.search(t.Context(), func(*fsm.State, sdk.Transaction, aclFinder) error { seen++; return nil }))
+		if seen > 100 { // the writer waits for four blocks
+			t.Errorf("the search looks at %d transactions", seen)
 		}
 	})
 }

@@ -52,6 +52,8 @@ type feedReader struct {
 
 	// inspect, unless it is nil, sees each transaction before its marks of privacy are set. Its error fails Next.
 	inspect func(s *fsm.State, t sdk.Transaction, aclOf aclFinder) error
+	// roots, unless it is nil, lets the reader skip the blocks of the files that have no change in these subtrees.
+	roots []string
 }
 
 // Follow implements sdk.Host. A frontend's own feed outlasts a slow start, and has nothing until the member has caught up.
@@ -209,7 +211,13 @@ func (r *feedReader) take(ctx context.Context, dst []sdk.Transaction) (count int
 			grown = r.all.grown.wait()
 			return
 		}
-		if place, err = r.locate(s); err != nil || place.Found() {
+		place, err = r.locate(s)
+		if err == nil && r.roots != nil {
+			if below := r.all.files.FindBelow(s.Feed, r.last, r.roots); below.Skips() { // even if memory has those changes too
+				place = below
+			}
+		}
+		if err != nil || place.Found() {
 			lacksClosings = s.LacksClosings(r.last)
 			return
 		}

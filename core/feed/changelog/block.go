@@ -68,7 +68,7 @@ type block struct {
 
 	page    weak.Pointer[Page] // readers share it until a garbage collection finds it unused; Log.mu guards it
 	loading chan struct{}      // see Log.turnAt
-	paths   *pathSummary       // nil until Log.ReadBelow has read the block; Log.mu guards it
+	paths   *pathSummary       // nil until this process has written or read the block; Log.mu guards it
 }
 
 // end returns the offset after the block.

@@ -35,6 +35,7 @@ type encoder struct {
 	last    sdk.Transaction
 	began   int64     // the time of the first transaction
 	acl     []sdk.ACL // of the last private change
+	paths   summarizer
 
 	written  int   // the number of ACLs in the block
 	aclBytes int64 // of these ACLs
@@ -77,6 +78,7 @@ func (e *encoder) add(t *sdk.Transaction, acls [][]sdk.ACL) [][]sdk.ACL {
 		e.head.kinds |= 1 << c.Kind
 		e.head.size += int64(changeOverhead + len(c.Path) + len(c.Data))
 	}
+	e.paths.add(t)
 	e.head.size += feed.NoteCost(t.Note)
 	if e.head.transactions == 0 {
 		e.began = t.Time

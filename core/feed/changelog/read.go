@@ -24,6 +24,9 @@ type Place struct {
 // Found reports whether the files have the place.
 func (p Place) Found() bool { return p.block != nil }
 
+// Skips reports whether the reader passes blocks without reading them.
+func (p Place) Skips() bool { return p.skip }
+
 // Find returns the place of the transactions after a zxid, for a reader of some kinds of changes, or with none of all. The
 // caller holds the state.
 func (l *Log) Find(w *feed.Window, zxid int64, kinds []sdk.ChangeKind) Place {
@@ -99,9 +102,13 @@ func (l *Log) Read(ctx context.Context, p Place) (*Page, error) {
 	if err != nil {
 		return nil, fmt.Errorf("change log: %w", err)
 	}
+	paths := b.paths // only the reader that has the turn sets it
+	if paths == nil {
+		paths = summarize(page)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	b.page = weak.Make(page)
+	b.page, b.paths = weak.Make(page), paths
 	return page, nil
 }
 

@@ -1,12 +1,12 @@
 package changelog
 
 import (
-	"context"
 	"hash/maphash"
 	"maps"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
@@ -23,39 +23,74 @@ type pathSummary struct {
 	prefixes []uint32 // sorted
 }
 
-// prefixHash returns the hash of the first names of a path, or of the whole path if it has no more.
-func prefixHash(path string, depth int) uint32 {
-	end := 1
-	for ; end < len(path); end++ {
+// prefixOf returns the first names of a path, or the whole path if it has no more.
+func prefixOf(path string, depth int) string {
+	for end := 1; end < len(path); end++ {
 		if path[end] != '/' {
 			continue
 		}
 		depth--
 		if depth == 0 {
-			break
+			return path[:end]
 		}
 	}
-	return uint32(maphash.String(prefixSeed, path[:min(end, len(path))]))
+	return path
 }
 
-// summarize returns the deepest summary of a page that fits maxPrefixes.
-func summarize(page *Page) *pathSummary {
+func prefixHash(path string, depth int) uint32 {
+	return uint32(maphash.String(prefixSeed, prefixOf(path, depth)))
+}
+
+// summarizer collects the paths of a block for its summary. The zero value has none.
+type summarizer struct {
+	cut      int             // the number of names by which the prefixes are shorter than summaryDepth
+	prefixes map[string]bool // at most maxPrefixes
+}
+
+func (s *summarizer) depth() int { return summaryDepth - s.cut }
+
+func (s *summarizer) add(t *sdk.Transaction) {
+	if feed.IsOmitted(*t) { // any path below its root may have changed
+		s.cut = summaryDepth
+	}
+	if s.prefixes == nil {
+		s.prefixes = make(map[string]bool)
+	}
+	for i := 0; i < len(t.Changes) && s.depth() > 0; i++ {
+		s.prefixes[prefixOf(t.Changes[i].Path, s.depth())] = true
+		for len(s.prefixes) > maxPrefixes && s.depth() > 0 {
+			s.cut++
+			shorter := make(map[string]bool)
+			for prefix := range s.prefixes {
+				shorter[prefixOf(prefix, s.depth())] = true
+			}
+			s.prefixes = shorter
+		}
+	}
+}
+
+// finish returns the deepest summary that fits maxPrefixes.
+func (s *summarizer) finish() *pathSummary {
 	summary, hashes := new(pathSummary), map[uint32]bool{}
-	for depth := 1; depth <= summaryDepth; depth++ {
-		for _, t := range page.transactions {
-			if feed.IsOmitted(t) { // any path below its root may have changed
-				return summary
-			}
-			for i := range t.Changes {
-				hashes[prefixHash(t.Changes[i].Path, depth)] = true
-				if len(hashes) > maxPrefixes {
-					return summary
-				}
-			}
+	for depth := 1; depth <= s.depth(); depth++ {
+		for prefix := range s.prefixes {
+			hashes[prefixHash(prefix, depth)] = true
+		}
+		if len(hashes) > maxPrefixes {
+			break
 		}
 		summary = &pathSummary{depth, slices.Sorted(maps.Keys(hashes))}
 	}
 	return summary
+}
+
+// summarize returns the summary of a block that was written before the start of the server.
+func summarize(page *Page) *pathSummary {
+	var s summarizer
+	for i := range page.transactions {
+		s.add(&page.transactions[i])
+	}
+	return s.finish()
 }
 
 // excludes reports whether the block surely has no change in some subtrees. A nil summary excludes nothing.
@@ -69,7 +104,7 @@ func (s *pathSummary) excludes(roots []string) bool {
 // maxSkipChecks limits the lookups of one FindBelow, during which writes wait.
 const maxSkipChecks = 4096
 
-// FindBelow works like Find, for a reader of some subtrees who calls ReadBelow. The caller holds the state.
+// FindBelow works like Find, for a reader of some subtrees. The caller holds the state.
 func (l *Log) FindBelow(w *feed.Window, zxid int64, roots []string) Place {
 	place := l.Find(w, zxid, nil)
 	if !place.Found() {
@@ -89,20 +124,4 @@ func (l *Log) FindBelow(w *feed.Window, zxid int64, roots []string) Place {
 		place.skip = true
 	}
 	return place
-}
-
-// ReadBelow works like Read, and lets later calls of FindBelow skip the block.
-func (l *Log) ReadBelow(ctx context.Context, p Place) (*Page, error) {
-	page, err := l.Read(ctx, p)
-	l.mu.Lock()
-	known := p.block.paths != nil
-	l.mu.Unlock()
-	if page == nil || known {
-		return page, err
-	}
-	summary := summarize(page)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p.block.paths = summary
-	return page, nil
 }

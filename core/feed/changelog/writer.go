@@ -175,7 +175,7 @@ func (w *writer) spansLong(first, last int64) bool {
 
 // write appends the collected block. Without room on the disk it only moves on.
 func (w *writer) write(era int) (err error) {
-	b := &block{header: w.encoder.finish()}
+	b := &block{header: w.encoder.finish(), paths: w.encoder.paths.finish()}
 	if w.room > 0 {
 		err = w.store(b)
 	}

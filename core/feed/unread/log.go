@@ -64,7 +64,7 @@ func (k *Keeper) stepInLog(ctx context.Context, c *collector, buffer []sdk.Trans
 	if err != nil || !place.Found() {
 		return last, err
 	}
-	page, err := files.ReadBelow(ctx, place)
+	page, err := files.Read(ctx, place)
 	if err != nil {
 		return nil, err
 	}
