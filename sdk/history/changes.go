@@ -2,7 +2,6 @@ package history
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -51,6 +50,12 @@ func changesPath(path string) string { return sdk.GroveRoot + "/history/of/" + e
 // Changes returns the changes of a node that the client may read, the oldest first. The node may have been deleted. The
 // error wraps [ErrNoHistory] if no changes are kept, and [sdk.CodeNoAuth] if the client may not read the node.
 func Changes(ctx context.Context, c Client, path string) ([]Change, error) {
+	return ChangesBackTo(ctx, c, path, func(Change) bool { return false })
+}
+
+// ChangesBackTo is [Changes] for the last changes only. It reads the newest first, and stops after the one for which
+// isEnough returns true. Each change costs a request.
+func ChangesBackTo(ctx context.Context, c Client, path string, isEnough func(Change) bool) ([]Change, error) {
 	if err := sdk.ValidatePath(path); err != nil {
 		return nil, err
 	}
@@ -64,8 +69,8 @@ func Changes(ctx context.Context, c Client, path string) ([]Change, error) {
 	case err != nil:
 		return nil, err
 	}
-	changes := make([]Change, 0, len(listed.Children))
-	for _, name := range listed.Children {
+	changes := []Change{}
+	for _, name := range slices.Backward(slices.Sorted(slices.Values(listed.Children))) { // all names have ten digits
 		number, err := strconv.Atoi(name)
 		if err != nil {
 			return nil, fmt.Errorf("history %s: the name of the change %q is not a number", path, name)
@@ -85,8 +90,11 @@ func Changes(ctx context.Context, c Client, path string) ([]Change, error) {
 		}
 		change.Number = number
 		changes = append(changes, change)
+		if isEnough(change) {
+			break
+		}
 	}
-	slices.SortFunc(changes, func(a, b Change) int { return cmp.Compare(a.Number, b.Number) })
+	slices.Reverse(changes)
 	return changes, nil
 }
 

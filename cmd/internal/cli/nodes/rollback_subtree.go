@@ -105,8 +105,9 @@ func printLaterChanges(ctx context.Context, out *cli.Output, c *client.Client, l
 	for i, path := range later {
 		line := "later change: " + path
 		if i < maxAuthors {
-			if changes, _ := history.Changes(ctx, c, path); len(changes) > 0 { // the path alone is enough
-				last := changes[len(changes)-1]
+			changes, _ := history.ChangesBackTo(ctx, c, path, func(history.Change) bool { return true }) // the path alone is enough
+			if len(changes) > 0 {
+				last := changes[0]
 				line += fmt.Sprintf(", %v at %s by %s in the transaction %s",
 					last.Kind, cli.FormatTime(last.Time), cmp.Or(strings.Join(last.Who, " "), "-"), formatZxid(last.Zxid))
 			}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -248,6 +249,44 @@ func TestRollbackAsksOnlyForChangedNodes(t *testing.T) {
 		if requests = slices.DeleteFunc(requests, func(kind sdk.OpKind) bool { return kind == sdk.OpPing }); len(requests) > 50 {
 			c.Errorf("%d requests", len(requests))
 		}
+	})
+}
+
+func TestRevertReadsNoOlderVersions(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.keepHistory("/c")
+		readsOfRevert := func(path string, versions int) int32 {
+			c.create(path, "0", sdk.ModePersistent)
+			for i := range versions {
+				c.set(path, fmt.Sprint(i+1))
+			}
+			var reads atomic.Int32
+			c.server.Intercept("shell", func(kind sdk.OpKind) clienttest.Fault {
+				if kind == sdk.OpGetData {
+					reads.Add(1)
+				}
+				return clienttest.NoFault
+			})
+			c.run(fmt.Sprintf("rollback /c --recursive --revert %#x", c.other.LastZxid()), 0, "1 changed", "to undo: ")
+			c.nodes(path, fmt.Sprint(versions-1))
+			return reads.Load()
+		}
+		if few, many := readsOfRevert("/c/few", 1), readsOfRevert("/c/many", 20); few == 0 || many != few {
+			c.Errorf("a revert makes %d reads with 1 version, and %d with 20", few, many)
+		}
+	})
+}
+
+func TestRollbackSeesAChangeOfAnACLBeforeItsPoint(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.keepHistory("/c")
+		c.create("/c/a", "1", sdk.ModePersistent)
+		since := c.other.LastZxid()
+		c.run("setacl /c/a world:anyone:rw", 0)
+		c.remove("/c/a")
+		back := c.backToNow()
+		c.create("/c/a", "1", sdk.ModePersistent)
+		c.run(fmt.Sprintf("%s --if-unchanged-since %#x", back, since), 1, "later change: /c/a, created")
 	})
 }
 

@@ -103,11 +103,10 @@ func noUndo(env *cli.Env, cause error) string {
 // zxidOf returns the zxid of the transaction in which this session has applied a change.
 func zxidOf(ctx context.Context, c *client.Client, applied *dirimport.Change) (zxid int64, err error) {
 	err = timeout.Step(ctx, func(ctx context.Context) error {
-		changes, err := history.Changes(ctx, c, applied.Path)
-		for _, change := range changes {
-			if change.Session == c.SessionID() {
-				zxid = change.Zxid
-			}
+		isOwn := func(change history.Change) bool { return change.Session == c.SessionID() }
+		changes, err := history.ChangesBackTo(ctx, c, applied.Path, isOwn)
+		if len(changes) > 0 && isOwn(changes[0]) {
+			zxid = changes[0].Zxid
 		}
 		return err
 	})

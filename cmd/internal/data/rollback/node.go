@@ -22,7 +22,7 @@ type node struct {
 	left history.Change // the last change that a revert undoes
 
 	deleted *sdk.Attributes // at its first delete after the point, or nil
-	aclZxid int64           // of the last change of its ACL, or 0
+	aclZxid int64           // of the last change of its ACL; may be 0 if that was before the point
 }
 
 func (r *Rollback) read(ctx context.Context, changed core.ChangedNode) (n *node, err error) {
@@ -41,7 +41,8 @@ func (r *Rollback) read(ctx context.Context, changed core.ChangedNode) (n *node,
 
 // readHistory finds the data at the point, and the last change up to until unless that is 0.
 func (n *node) readHistory(ctx context.Context, c history.Client, until int64) error {
-	changes, err := history.Changes(ctx, c, n.Path) // even an added node needs a history, or nothing could undo its delete
+	// Even an added node needs a history, or nothing could undo its delete.
+	changes, err := history.ChangesBackTo(ctx, c, n.Path, func(c history.Change) bool { return c.Zxid < n.First && c.Kind != sdk.ACLChanged })
 	if err != nil {
 		return err
 	}
@@ -103,6 +104,7 @@ func (r *Rollback) choose(ctx context.Context, nodes []*node) error {
 	deletedBelow, createdBelow := make(map[string]int32), make(map[string]bool)
 	for _, n := range slices.Backward(nodes) {
 		parent, _ := sdk.SplitPath(n.Path)
+		r.aclZxids[n.Path] = n.aclZxid
 		switch {
 		case r.Until != 0 && n.hasLaterChange(r.Until):
 			r.later = append(r.later, n.Path)
@@ -122,7 +124,6 @@ func (r *Rollback) choose(ctx context.Context, nodes []*node) error {
 			continue
 		case n.Added:
 			deletedBelow[parent]++
-			r.lostACLs[n.Path] = n.aclZxid
 		case n.isRestored():
 			continue
 		case n.live == nil && (n.Expired || n.deleted != nil && n.deleted.Lease != 0) && !createdBelow[n.Path]:

@@ -33,7 +33,7 @@ type Rollback struct {
 	later   LaterChangesError
 	guards  []sdk.Op
 
-	lostACLs map[string]int64 // for each node that the rollback deletes, the zxid of the last change of its ACL
+	aclZxids map[string]int64 // node.aclZxid by path
 }
 
 // LaterChangesError lists the nodes that keep a transaction from being reverted. It wraps [sdk.CodeBadVersion].
@@ -64,7 +64,7 @@ func Prepare(ctx context.Context, c dirimport.Session, point core.ChangedRequest
 		return nil, err
 	}
 	r := &Rollback{To: changed.After, Until: point.Until, client: c, cluster: cluster, root: point.Path, from: changed.Until}
-	r.lostACLs = make(map[string]int64)
+	r.aclZxids = make(map[string]int64)
 	nodes, err := subtree.Parallel(ctx, changed.Nodes, r.read)
 	if err != nil {
 		return nil, err
@@ -98,9 +98,9 @@ func (r *Rollback) ChangedSince(ctx context.Context, zxid int64) ([]string, erro
 	for _, t := range later.Targets {
 		paths = append(paths, t.Path)
 	}
-	for path, changed := range r.lostACLs {
-		if changed > zxid {
-			paths = append(paths, path)
+	for _, t := range r.Targets {
+		if t.Delete && max(r.aclZxids[t.Path], later.aclZxids[t.Path]) > zxid { // each has read back to its own point
+			paths = append(paths, t.Path)
 		}
 	}
 	slices.SortFunc(paths, subtree.ComparePaths)

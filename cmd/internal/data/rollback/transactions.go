@@ -88,6 +88,7 @@ func Transactions(ctx context.Context, c dirimport.Session, root string, until i
 	}
 	const triedNodes = 3
 	writers, isRead := make(map[int64][]string), make(map[string]bool)
+	isUnlisted := func(c history.Change) bool { return c.Zxid < reply.Transactions[0].Zxid }
 	for i := range reply.Transactions {
 		t := &reply.Transactions[i]
 		for _, change := range t.Changes[:min(len(t.Changes), triedNodes)] {
@@ -96,7 +97,7 @@ func Transactions(ctx context.Context, c dirimport.Session, root string, until i
 			}
 			isRead[change.Path] = true
 			err := timeout.Step(ctx, func(ctx context.Context) error {
-				changes, err := history.Changes(ctx, c, change.Path)
+				changes, err := history.ChangesBackTo(ctx, c, change.Path, isUnlisted)
 				for _, c := range changes {
 					if c.Who != nil {
 						writers[c.Zxid] = c.Who
