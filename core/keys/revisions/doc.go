@@ -4,7 +4,7 @@
 // An event leaves a large new value to the next event of its key (deferred.go).
 //
 // An index tells which keys the events have changed, so a reader need not look at all of them (index.go). It is made from
-// the blocks, again after each start, and a reader gets the same answer without it.
+// the blocks after the first read of an old revision since the start, and a reader gets the same answer without it.
 //
 // Apply appends the events to a block in memory, and waits for the disk only within a large revision (large.go). Each
 // full block becomes a file. Package blockfiles seals, checks and syncs the files, and gives them their share of the disk.

@@ -34,6 +34,7 @@ type history struct {
 
 	blocks    []*block // both their starts and their ends ascend
 	index     *index
+	indexed   bool     // a reader has needed the index, so the indexer keeps it complete
 	revision  int64    // the newest
 	begin     position // the blocks have no gap from here on
 	compacted int64    // the oldest revision that clients want

@@ -68,7 +68,7 @@ func newBench(t testing.TB, blockSize int, capacity int64) *bench {
 
 func (b *bench) start(k *Archive) {
 	b.indexer = &indexer{Archive: k, places: make(map[string]int)}
-	b.history = &history{id: 1, index: new(index), blocks: k.found, revision: b.newest.revision, base: 1}
+	b.history = &history{id: 1, index: new(index), indexed: true, blocks: k.found, revision: b.newest.revision, base: 1}
 	k.roots["/"] = b.history
 	k.arrange(b.history)
 }

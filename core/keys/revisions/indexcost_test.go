@@ -41,6 +41,22 @@ func (b *bench) obstruct(name string) func() {
 	}
 }
 
+func TestIndexWaitsForAReaderOfAnOldRevision(t *testing.T) {
+	b := newBench(t, 16<<10, 0)
+	b.history.indexed = false
+	readOld := tenKeys(b, laterWrites["all keys"], 2000, 4)
+	b.read(sdk.KeyPrefix("/pods/"), sdk.KeyQuery{Revision: b.newest.revision - 1}, func() {})
+	b.settle()
+	if levels := len(b.history.index.levels); levels > 0 {
+		t.Errorf("without a reader of an old revision, the index has %d levels", levels)
+	}
+	readOld()
+	b.settle()
+	if len(b.history.index.levels) == 0 {
+		t.Error("the reader has not started the indexer")
+	}
+}
+
 func TestIndexKeepsNoCopiesOfOneLongKey(t *testing.T) {
 	b, key := newBench(t, 4<<10, 0), strings.Repeat("k", 4<<10)
 	for range 100 {

@@ -113,7 +113,7 @@ func (x *indexer) jobs(level int) (jobs []job, exists bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, h := range x.roots {
-		if level > len(h.index.levels) {
+		if !h.indexed || level > len(h.index.levels) {
 			continue
 		}
 		exists = true

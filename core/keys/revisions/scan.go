@@ -58,11 +58,16 @@ func (s *scan) runTo(ctx context.Context, until position, visit func(*event) boo
 	return nil
 }
 
-// step works like index.step at the position of the scan.
+// step works like index.step at the position of the scan. The first scan that an index could shorten starts the indexer.
 func (s *scan) step(end position) (*summary, position) {
 	s.archive.mu.Lock()
 	defer s.archive.mu.Unlock()
-	return s.history.index.step(s.at, end)
+	h := s.history
+	if !h.indexed && h.search(end)-h.search(s.at) > 1 {
+		h.indexed = true
+		s.archive.wakeIndexer()
+	}
+	return h.index.step(s.at, end)
 }
 
 // readsMoreThan reports whether the summaries leave more than some blocks to read between the scan and an end.
