@@ -127,7 +127,8 @@ func (w *hostWait) finish(ctx context.Context, written int64) error {
 	case err != nil && (limited.Err() == nil || len(causes) == 0 || !w.connected()):
 		return fmt.Errorf("the hosts' answers are unknown: %s", w.explain(err, limited))
 	case len(hosts) == 0:
-		return fmt.Errorf("no host of %s is registered at %s; hosts need 'grove watch --report %[2]s'", w.wait.Root, w.wait.Group)
+		return fmt.Errorf("no host of %s is registered at %s; hosts need 'grove watch --report %[2]s', or in Spring grove.report",
+			w.wait.Root, w.wait.Group)
 	case len(causes) > 0 && overtaken != nil:
 		return fmt.Errorf("%s (%s), and %w", w.tally(hosts), strings.Join(causes, "; "), overtaken)
 	case len(causes) > 0:
