@@ -16,8 +16,9 @@ func (p Probe) HasRuleAdvice() bool {
 	return slices.ContainsFunc(p.Rules, func(r Rule) bool { return r.Weak != "" })
 }
 
-// NameRules gives the weak rules the names and causes that vitals lack in a cluster with spaces. It takes them from the
-// admin port's page /validators, which lists the rules that a login may read, and marks the others as unreadable.
+// NameRules gives the weak rules the names and causes that vitals lack for private rules, and in a cluster with spaces. It
+// takes them from the admin port's page /validators, which lists the rules that a login may read, and marks the others as
+// unreadable.
 func (p *Probe) NameRules(readable []Rule) {
 	var named []Rule
 	for _, r := range readable {

@@ -134,7 +134,8 @@ func (r *Reporter) Vitals() doctor.Vitals {
 			rule.Weak = ""
 		}
 		if rule.Error != "" || rule.Quarantined != 0 || rule.Weak != "" || rule.Failing || rule.NearLimit != "" {
-			v.Rules = append(v.Rules, publicRule(rule, s.Node.AccountCounts().Spaces > 0))
+			isPrivate := !own.IsReadable(s.Node.ACL(admit.RulesRoot + "/" + rule.Name))
+			v.Rules = append(v.Rules, publicRule(rule, s.Node.AccountCounts().Spaces > 0, isPrivate))
 		}
 	}
 	var reported map[string][]sdk.Metric
@@ -173,14 +174,14 @@ func openNodes(aclOf func(path string) []sdk.ACL, rules []admit.RuleStatus) []st
 func isResting(m sdk.Metric) bool { return m.Name == "nats_resting" && m.Value == 1 }
 
 // publicRule returns what a client without a login may learn of a rule that fails.
-func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
+func publicRule(rule admit.RuleStatus, hasSpaces, isPrivate bool) doctor.Rule {
 	if hasSpaces && rule.LastFault != "" {
 		rule.LastFault = "'grove validator status' shows it to those who may read the data"
 	}
 	if hasSpaces && rule.NearLimit != "" {
 		rule.NearLimit = "'grove validator status' shows the limit to those who may read the rule"
 	}
-	if hasSpaces && rule.Weak != "" {
+	if (hasSpaces || isPrivate) && rule.Weak != "" { // the cause can quote a pattern
 		rule.Weak = "'grove validator status' shows the cause to those who may read the rule"
 	}
 	if rule.Error != "" && strings.Contains(rule.Name, admit.SpaceMark) {

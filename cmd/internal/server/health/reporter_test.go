@@ -60,9 +60,18 @@ func TestReporterNamesTheOpenNodes(t *testing.T) {
 	})
 }
 
+func TestReporterQuotesNoPatternOfAPrivateRule(t *testing.T) {
+	rule := admit.RuleStatus{Name: "r", Weak: `the pattern "/merger/**" matches no key`}
+	for _, isPrivate := range []bool{false, true} {
+		if got := publicRule(rule, false, isPrivate).Weak; got == "" || (got == rule.Weak) == isPrivate {
+			t.Errorf("private %t: %q", isPrivate, got)
+		}
+	}
+}
+
 func TestReporterNamesOnlyTheSpaceOfATeamsRule(t *testing.T) {
 	for name, want := range map[string]string{"shop:merger": "shop:", "sizes": "sizes"} {
-		if got := publicRule(admit.RuleStatus{Name: name, Quarantined: 1}, true).Name; got != want {
+		if got := publicRule(admit.RuleStatus{Name: name, Quarantined: 1}, true, false).Name; got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
