@@ -514,6 +514,11 @@ func TestCompactionAndQuotaFreeTheDisk(t *testing.T) {
 		for range 200 {
 			m.write(putData("/a-key-that-is-so-long-that-the-index-needs-files", m.noise(8000)))
 		}
+		if index := onDisk("*.index"); index > 0 {
+			t.Errorf("without a reader, the index has %d bytes", index)
+		}
+		m.checkAfterLoss(n)
+		m.write(putData("/a", m.noise(32<<10))) // the member measures its files when a block is full
 		size, index, vitals := onDisk("*"), onDisk("*.index"), n.Vitals()
 		floor := m.checkAfterLoss(n)
 		if index == 0 || size-index > 1<<20 || size < 1<<19 || vitals.KeyHistoryBytes != size ||
