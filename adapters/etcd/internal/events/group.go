@@ -39,9 +39,11 @@ func (g *group) notify(revision int64) {
 	}
 }
 
+func (g *group) isLarge() bool { return len(g.watchers) >= largeGroup }
+
 // rest begins a rest if the group is large.
 func (g *group) rest() {
-	g.resting = len(g.watchers) >= largeGroup
+	g.resting = g.isLarge()
 	if g.resting {
 		time.AfterFunc(min(time.Duration(len(g.watchers))*restPerWatcher, maxGroupRest), g.endRest)
 	}

@@ -44,6 +44,29 @@ func TestALargeGroupGetsEventsThatFollowCloselyInOneBatch(t *testing.T) {
 	})
 }
 
+func TestAWatcherGetsEachRevisionAloneUnlessItLags(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, subscriber := start(t)
+		_, _, _ = subscriber.Watch(t.Context(), sdk.KeyPrefix("/"), 0)
+		synctest.Wait()
+		for revisions, events := range map[int]int{maxLag: 2, maxLag + 1: 2 * (maxLag + 1)} {
+			for range revisions {
+				source.put(1, true, "/a", "/b")
+			}
+			synctest.Wait()
+			for range 2 * revisions / events {
+				batch, _ := subscriber.Next(t.Context())
+				if len(batch.Events) != events || batch.Revision != batch.Events[events-1].Key.Modified {
+					t.Fatalf("after %d revisions, a batch has %d events up to revision %d", revisions, len(batch.Events), batch.Revision)
+				}
+			}
+			if subscriber.Behind() {
+				t.Errorf("after %d revisions, the watcher lacks events", revisions)
+			}
+		}
+	})
+}
+
 // A request for the progress waits while Behind is true.
 func TestASubscriberWakesForAWatcherThatIsCancelledDuringARest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -223,10 +223,12 @@ func TestAWatcherTakesTheHubsEventsOnlyWhenItHasTheMemory(t *testing.T) {
 			batches <- batch
 		}()
 		synctest.Wait()
-		source.put(1000, true, "/a")
+		for range maxLag {
+			source.put(1000, true, "/a")
+		}
 		synctest.Wait()
 		close(memory.freed)
-		if batch := <-batches; len(batch.Events) != 2 || memory.reserved < 2000 || source.histories > 0 {
+		if batch := <-batches; len(batch.Events) != maxLag+1 || memory.reserved < (maxLag+1)*1000 || source.histories > 0 {
 			t.Errorf("%d events in %d bytes after %d reads of the history", len(batch.Events), memory.reserved, source.histories)
 		}
 	})

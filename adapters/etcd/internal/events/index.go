@@ -46,7 +46,8 @@ func join[K comparable](sets map[K]*group, key K, w *Watcher) {
 	if sets[key] == nil {
 		sets[key] = &group{hub: w.owner.hub, watchers: watcherSet{}}
 	}
-	sets[key].watchers[w] = struct{}{}
+	w.group = sets[key]
+	w.group.watchers[w] = struct{}{}
 }
 
 func leave[K comparable](sets map[K]*group, key K, w *Watcher) {

@@ -81,14 +81,19 @@ func (r *recent) serves(w *Watcher) bool {
 }
 
 // read returns the events of a span from a revision on, the bytes of their keys and values, and the revision up to which it
-// has looked.
-func (r *recent) read(span sdk.KeySpan, from, newest int64) (events []sdk.KeyEvent, bytes int, last int64) {
+// has looked. With single, the events are those of one revision.
+func (r *recent) read(span sdk.KeySpan, from, newest int64, single bool) (events []sdk.KeyEvent, bytes int, last int64) {
 	scanned := 0
 	for _, next := range r.revisions[sort.Search(len(r.revisions), func(i int) bool { return r.revisions[i].number >= from }):] {
 		for i := range next.events {
-			if e := &next.events[i]; span.Has(e.Key.Key) {
-				events, bytes = append(events, *e), bytes+sizeOf(e)
+			e := &next.events[i]
+			if !span.Has(e.Key.Key) {
+				continue
 			}
+			if single && len(events) > 0 && events[0].Key.Modified < next.number {
+				return events, bytes, next.number - 1
+			}
+			events, bytes = append(events, *e), bytes+sizeOf(e)
 		}
 		if scanned += len(next.events) + 1; bytes >= batchBytes || len(events) >= batchEvents || scanned >= batchScanned {
 			return events, bytes, next.number

@@ -9,6 +9,10 @@ import (
 	"github.com/grove-coordination/grove/sdk/budget"
 )
 
+// maxLag is the number of revisions from which a watcher lags. Until then it gets each revision in a batch of its own, as
+// in etcd, unless its group is large. Some clients read only the first event of a response.
+const maxLag = 32
+
 // Subscriber holds the watchers of one goroutine.
 type Subscriber struct {
 	Memory budget.Reserver // in which Next reserves the events of a batch; may be nil
@@ -24,6 +28,7 @@ type Subscriber struct {
 // Watcher follows the keys of a span.
 type Watcher struct {
 	owner *Subscriber
+	group *group
 	span  sdk.KeySpan
 	start int64 // the first revision that it wants
 	added int64 // the hub's revision when it was added
@@ -211,7 +216,8 @@ func (s *Subscriber) readRecent(w *Watcher) (_ Batch, from int64, lacks int) {
 	if !s.hub.recent.serves(w) {
 		return Batch{Watchers: []*Watcher{w}, Revision: s.hub.revision}, w.next, 0
 	}
-	events, bytes, last := s.hub.recent.read(w.span, w.next, s.hub.revision)
+	single := s.hub.revision-w.next < maxLag && !w.group.isLarge()
+	events, bytes, last := s.hub.recent.read(w.span, w.next, s.hub.revision, single)
 	bytes += len(events) * MessageBytes
 	if s.Memory != nil && !s.Memory.TryReserve(bytes) {
 		return Batch{}, 0, bytes
