@@ -86,6 +86,29 @@ func TestTheACLOfADeletedKeyOutlastsASnapshot(t *testing.T) {
 	}
 }
 
+func TestOpenKeysKeepTheirRevisionsDuringAnUpgrade(t *testing.T) {
+	for hasPrivateKey, want := range map[bool]string{false: "shown", true: "compacted"} {
+		simulate(t, func(t *testing.T) {
+			w := &teams{t: t, node: openNode(t, Config{ID: "n1"})}
+			awaitLevel(t, w.node)
+			w.root = openClient(t, w.node, sdk.Login{Identities: []sdk.Identity{sdk.Super}})
+			w.root.must(create("/etcd", ""))
+			w.root.must(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/etcd"})
+			w.root.must(overwriteKey("/etcd", fmt.Sprintf(`{"czxid":%d}`, w.root.ask(get("/etcd")).Result.Stat.Czxid)))
+			w.root.must(onKeys(putKey("/a", "1"), putKey("/b", "2")))
+			then := w.readsKeys(nil, sdk.KeyRequest{Span: oneKey("/a")}, "/a=1")
+			w.root.must(onKeys(deleteKeys(oneKey("/a"))))
+			if hasPrivateKey {
+				w.root.must(sdk.Op{Kind: sdk.OpSetACL, Path: "/etcd/b", Version: sdk.AnyVersion, ACL: []sdk.ACL{{Identity: sdk.Anyone}}})
+			}
+			w.reload(8, true)
+			if err := w.node.CheckKeys(t.Context(), etcd, nil, []sdk.KeyRead{{Span: oneKey("/a"), Revision: then}}); outcomeOf(err) != want {
+				t.Errorf("with a private key %t: %v, want %s", hasPrivateKey, err, want)
+			}
+		})
+	}
+}
+
 func TestCertificatesKeepTheirRevisionsDuringAnUpgrade(t *testing.T) {
 	for _, forgets := range []bool{false, true} {
 		simulate(t, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"math"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/auth/accounts"
@@ -37,7 +38,7 @@ func (s *State) noteDeletedKey(c *sdk.Change, acl []sdk.ACL) {
 }
 
 // inferDeletedKeys fills the table for a snapshot that lacks it. The feed tells which deleted keys were private, but not
-// their ACLs. Of the deletions before the feed nothing is known.
+// their ACLs. The deletions before the feed count as unknown, unless the root shows no use of permissions.
 func (s *State) inferDeletedKeys() {
 	for path, revision := range tree.CountedRoots(s.Tree) {
 		s.inferDeletedKeysOf(s.keyRoot(path), revision)
@@ -46,6 +47,7 @@ func (s *State) inferDeletedKeys() {
 
 func (s *State) inferDeletedKeysOf(root deletedkeys.Root, newest int64) {
 	before, revision := newest, int64(0) // the revisions before the feed, and after the last change that it has
+	usesPermissions := s.Accounts.Version() > 0 || s.hasPrivateKeys(root.Path)
 	for after, some := max(s.Feed.Floor(), root.Czxid), make([]sdk.Transaction, 256); after < s.Feed.Last(); {
 		count := s.Feed.Continue(after, some)
 		for _, t := range some[:count] {
@@ -57,6 +59,7 @@ func (s *State) inferDeletedKeysOf(root deletedkeys.Root, newest int64) {
 					revision = c.Counted.Revision
 					before = min(before, revision-1)
 				}
+				usesPermissions = usesPermissions || c.Private
 				if c.Kind == sdk.Deleted && c.Private {
 					s.deletedKeys.Add(root, deletedkeys.Deletion{Path: c.Path, Revision: revision})
 				}
@@ -64,9 +67,20 @@ func (s *State) inferDeletedKeysOf(root deletedkeys.Root, newest int64) {
 		}
 		after = some[count-1].Zxid
 	}
-	if s.Feed.Floor() > root.Czxid {
+	if usesPermissions && s.Feed.Floor() > root.Czxid {
 		s.deletedKeys.AddUnknown(root, before)
 	}
+}
+
+// hasPrivateKeys reports whether the ACL of a root, or of one of its keys, keeps anybody from reading.
+func (s *State) hasPrivateKeys(root sdk.KeyRoot) bool {
+	_, acl := tree.NearestACL(s.Tree, string(root))
+	view := tree.Keys(s.Tree, root)
+	if view == nil || IsPrivate(acl) {
+		return true
+	}
+	readable, _ := view.Readable(nil, sdk.KeyPrefix(""), math.MaxInt)
+	return !readable
 }
 
 // CheckDeletedKeys says whether a client could read the keys of a read that were deleted after its revision.
