@@ -72,7 +72,7 @@ func (s *State) inferDeletedKeysOf(root deletedkeys.Root, newest int64) {
 	}
 }
 
-// hasPrivateKeys reports whether the ACL of a root, or of one of its keys, keeps anybody from reading.
+// hasPrivateKeys reports whether a root or any of its keys has a private ACL.
 func (s *State) hasPrivateKeys(root sdk.KeyRoot) bool {
 	_, acl := tree.NearestACL(s.Tree, string(root))
 	view := tree.Keys(s.Tree, root)

@@ -9,8 +9,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/budget"
 )
 
-// maxLag is the number of revisions from which a watcher lags. Until then it gets each revision in a batch of its own, as
-// in etcd, unless its group is large. Some clients read only the first event of a response.
+// A watcher that lags by at most maxLag revisions gets each revision in a separate batch, as in etcd, unless its group
+// is large. Some clients read only the first event of a response.
 const maxLag = 32
 
 // Subscriber holds the watchers of one goroutine.
