@@ -10,6 +10,9 @@ import (
 // relativeKeys is the name of the parent of the keys that do not begin with a slash.
 const relativeKeys = "%-"
 
+// usualPath is the size of the buffer on the stack in which a path is built.
+const usualPath = 256
+
 // KeyRoot is the path of a counted subtree whose values are keys. It converts between keys and paths.
 //
 // The key /app/db is the node ROOT/app/db. A key is split at its slashes, and each part is escaped:
@@ -23,38 +26,39 @@ type KeyRoot string
 
 // Path returns the path of a key, which must not be empty.
 func (r KeyRoot) Path(key string) string {
-	var path strings.Builder
-	path.Grow(len(r) + len(key) + 1 + len(relativeKeys))
-	path.WriteString(string(r))
-	rest, absolute := strings.CutPrefix(key, "/")
-	if !absolute {
-		path.WriteString("/" + relativeKeys)
-	}
-	for part := range strings.SplitSeq(rest, "/") {
-		path.WriteByte('/')
-		escapeKey(&path, part)
-	}
-	return path.String()
+	return string(r.appendPath(make([]byte, 0, usualPath), key))
 }
 
-func escapeKey(path *strings.Builder, part string) {
+func (r KeyRoot) appendPath(path []byte, key string) []byte {
+	path = append(path, r...)
+	rest, absolute := strings.CutPrefix(key, "/")
+	if !absolute {
+		path = append(path, "/"+relativeKeys...)
+	}
+	for part := range strings.SplitSeq(rest, "/") {
+		path = appendEscaped(append(path, '/'), part)
+	}
+	return path
+}
+
+func appendEscaped(path []byte, part string) []byte {
 	const digits = "0123456789ABCDEF"
 	if part == "" {
-		path.WriteByte('%')
-		return
+		return append(path, '%')
 	}
 	dots := part == "." || part == ".."
 	for part != "" {
 		r, size := utf8.DecodeRuneInString(part)
-		if _, forbidden := forbiddenRune(part[:size]); !dots && r != '%' && !forbidden {
-			path.WriteString(part[:size])
+		if !dots && r != '%' && !isForbidden(r) {
+			path = append(path, part[:size]...)
 		} else {
 			for _, b := range []byte(part[:size]) {
-				path.Write([]byte{'%', digits[b>>4], digits[b&15]})
+				path = append(path, '%', digits[b>>4], digits[b&15])
 			}
 		}
 		part = part[size:]
 	}
+	return path
 }
 
 // Key returns the key of the node at a path, if it has one. The key may share memory with the path.
@@ -69,12 +73,9 @@ func (r KeyRoot) Key(path string) (key string, ok bool) {
 	if key, ok = strings.CutPrefix(rest, "/"+relativeKeys+"/"); ok && key != "" && !strings.Contains(key, "%") {
 		return key, true
 	}
-	parts := strings.Split(strings.TrimPrefix(rest, "/"+relativeKeys+"/"), "/")
-	for i, part := range parts {
-		parts[i], _ = url.PathUnescape(part) // "" for a lone %, and for a mistake, which the comparison below finds
-	}
-	key = strings.Join(parts, "/")
-	return key, key != "" && r.Path(key) == path
+	key = strings.TrimPrefix(rest, "/"+relativeKeys+"/")
+	key, _ = url.PathUnescape(strings.TrimSuffix(strings.ReplaceAll(key, "%/", "/"), "%")) // without the % of empty parts
+	return key, key != "" && string(r.appendPath(make([]byte, 0, usualPath), key)) == path
 }
 
 // Parent returns the path of the deepest node that is above all keys with a prefix.
@@ -114,6 +115,9 @@ func (r KeyRoot) Events(t *Transaction) (revision int64, events []KeyEvent) {
 		}
 		if first != nil {
 			first[name] = len(events)
+		}
+		if events == nil {
+			events = make([]KeyEvent, 0, len(t.Changes)-i)
 		}
 		events = append(events, KeyEvent{Key: key, Previous: previousKey(name, c)})
 	}

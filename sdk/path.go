@@ -4,7 +4,6 @@ import (
 	"errors"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 )
 
 // Where the tree has the affairs of servers. No rule judges what stands there.
@@ -56,20 +55,17 @@ func validateComponents(path string) error {
 }
 
 func forbiddenRune(name string) (rune, bool) {
-	for i, r := range name {
-		if r >= 0x20 && r < 0x7f {
-			continue
-		}
-		if r == utf8.RuneError {
-			if _, width := utf8.DecodeRuneInString(name[i:]); width <= 1 {
-				return r, true
-			}
-		}
-		if r < 0x20 || r <= 0x9f || (r >= 0xd800 && r <= 0xf8ff) || r >= 0xfff0 {
+	for _, r := range name {
+		if isForbidden(r) {
 			return r, true
 		}
 	}
 	return 0, false
+}
+
+// isForbidden reports whether a path may not contain a character. That includes utf8.RuneError, and so invalid UTF-8.
+func isForbidden(r rune) bool {
+	return r < 0x20 || r >= 0x7f && r <= 0x9f || r >= 0xd800 && r <= 0xf8ff || r >= 0xfff0
 }
 
 // SplitPath cuts a valid path into its parent and its last component: "/a/b" is ("/a", "b"), "/a" is ("/", "a"),

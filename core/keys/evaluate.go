@@ -90,6 +90,9 @@ func (e *evaluation) run(txn *sdk.KeyTxn) (result *sdk.KeyResult) {
 	if !e.NoResult {
 		result = newResult(held, len(branch))
 	}
+	if len(branch) > 1 && branch[0].Kind == sdk.KeyPut {
+		e.writes = slices.Grow(e.writes, len(branch))
+	}
 	for i := 0; i < len(branch) && e.err == nil; i++ {
 		var done sdk.KeyStepResult
 		switch step := &branch[i]; step.Kind {
@@ -176,7 +179,7 @@ func compare(c *sdk.KeyComparison, key *sdk.Key) bool {
 // index brings written up to date. A transaction that ends with its first write never needs it.
 func (e *evaluation) index() {
 	if e.written == nil && len(e.writes) > 0 {
-		e.written = make(map[string]int, len(e.writes))
+		e.written = make(map[string]int, cap(e.writes))
 	}
 	for i := len(e.written); i < len(e.writes); i++ {
 		e.written[e.writes[i].Key] = i

@@ -3,6 +3,7 @@ package revisions
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/state/fsm"
@@ -20,12 +21,15 @@ type spacePart struct {
 
 // countParts gives the written blocks their parts. It reads only the blocks of roots that contain spaces.
 func (x *indexer) countParts(ctx context.Context) {
-	for root, blocks := range x.uncounted() {
+	x.mu.Lock()
+	roots := maps.Clone(x.roots)
+	x.mu.Unlock()
+	for root, h := range roots {
 		spaces := x.spacesIn(root)
 		if len(spaces) == 0 {
 			continue
 		}
-		for _, b := range slices.Backward(blocks) { // the newest may still be in memory
+		for _, b := range slices.Backward(x.uncounted(h)) { // the newest may still be in memory
 			p, _ := x.loadBlock(ctx, b) // a block that cannot be read counts for the root
 			if ctx.Err() != nil {
 				return
@@ -39,15 +43,12 @@ func (x *indexer) countParts(ctx context.Context) {
 }
 
 // uncounted returns the written blocks that lack their parts.
-func (x *indexer) uncounted() map[sdk.KeyRoot][]*block {
+func (x *indexer) uncounted(h *history) (found []*block) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	found := make(map[sdk.KeyRoot][]*block)
-	for root, h := range x.roots {
-		for _, b := range h.blocks {
-			if b.page == nil && b.parts == nil {
-				found[root] = append(found[root], b)
-			}
+	for _, b := range h.blocks {
+		if b.page == nil && b.parts == nil {
+			found = append(found, b)
 		}
 	}
 	return found
