@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -368,6 +369,49 @@ func TestPoolSharesTheChanges(t *testing.T) {
 		time.Sleep(sdk.SubscriptionTimeout)
 		second.drains("a#2")
 		first.gets("") // a pool has no order that the late worker could have broken
+	})
+}
+
+// Workers at all members claim their jobs in the same commits, and no job reaches two workers.
+func TestPoolIsFasterWithMoreWorkers(t *testing.T) {
+	const jobs, workers = 240, 24
+	distantStory(t, func(t *testing.T, c *testCluster, timeout time.Duration) {
+		writer := openClient(t, c.nodes[0], sdk.Login{Timeout: 10 * timeout})
+		writer.must(create("/jobs", "first"))
+		first := newProcess(t, c.nodes[0], nil, "/jobs")
+		first.drains("gap first")
+		var want []string
+		for i := range jobs {
+			want = append(want, fmt.Sprintf("%03d", i))
+			writer.must(set("/jobs", want[i]))
+		}
+
+		began := time.Now()
+		done := make(chan string, 2*jobs)
+		var running sync.WaitGroup
+		for i := range workers {
+			p := first.another()
+			p.node, p.request.Pool, p.request.Max, p.request.Wait = c.nodes[i%3], true, 1, timeout
+			running.Go(func() {
+				for time.Since(began) < jobs*timeout/10 {
+					for _, job := range p.next() {
+						done <- job
+					}
+				}
+			})
+		}
+		time.Sleep(jobs / 2 * timeout / 10) // a commit takes a round trip
+		early := len(done)
+		running.Wait()
+		close(done)
+		var got []string
+		for job := range done {
+			got = append(got, job)
+		}
+		slices.Sort(got)
+		if early < jobs || !slices.Equal(got, want) {
+			t.Errorf("the workers have %d jobs after %d round trips, and in the end %q", early, jobs/2, got)
+		}
 	})
 }
 

@@ -75,7 +75,10 @@ func (r KeyRoot) Key(path string) (key string, ok bool) {
 	}
 	key = strings.TrimPrefix(rest, "/"+relativeKeys+"/")
 	key, _ = url.PathUnescape(strings.TrimSuffix(strings.ReplaceAll(key, "%/", "/"), "%")) // without the % of empty parts
-	return key, key != "" && string(r.appendPath(make([]byte, 0, usualPath), key)) == path
+	if key == "" || string(r.appendPath(make([]byte, 0, usualPath), key)) != path {
+		return "", false
+	}
+	return key, true
 }
 
 // Parent returns the path of the deepest node that is above all keys with a prefix.

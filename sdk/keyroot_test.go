@@ -23,7 +23,7 @@ func TestKeysHaveReadablePaths(t *testing.T) {
 
 func TestOnlyTheExactEscapingIsAKey(t *testing.T) {
 	for _, path := range []string{"/etcd", "/etcd2/a", "/etcd/%-", "/etcd/%41", "/etcd/%ff", "/etcd/a%", "/etcd/%2F", "/etcd/%-/%", "/etcd/%copy"} {
-		if key, ok := keysRoot.Key(path); ok {
+		if key, ok := keysRoot.Key(path); ok || key != "" {
 			t.Errorf("%s has the key %q", path, key)
 		}
 	}

@@ -39,6 +39,10 @@ func (c *call) deliver(ctx context.Context, v *view, offer int) (*sdk.Subscripti
 	if isNew && c.lingers(ctx, sub.ID) {
 		return nil, nil
 	}
+	var p *pipeline
+	if isNew && c.process.Pool {
+		p, q.From = c.joinPipeline(sub)
+	}
 	take := &subscriptions.Take{Edition: sub.Edition, From: q.From, To: q.Until, Gap: isGap}
 	var batch unread.Batch
 	if !isGap {
@@ -56,10 +60,13 @@ func (c *call) deliver(ctx context.Context, v *view, offer int) (*sdk.Subscripti
 			take.First = batch.Entries[0].At
 		}
 	}
+	if p != nil && take.From != sub.Next && len(batch.Entries) == 0 { // the state after the earlier takes decides on a gap
+		return c.await(ctx, sub.ID, time.Now().Add(retryPause), v.changed, nil)
+	}
 	if take.Empty && isNew && !batch.Lost && batch.To == v.end && !c.mayPass(sub.ID) {
 		return c.pause(ctx, sub.ID)
 	}
-	outcome, err := c.send(ctx, sub.ID, take)
+	outcome, err := c.sendTake(ctx, sub.ID, take, p)
 	switch {
 	case err != nil:
 		return nil, err
@@ -115,7 +122,7 @@ func (c *call) search(ctx context.Context, edition int64, q unread.Query) (unrea
 			return batch, err
 		}
 		c.searched.to = batch.To
-		if batch.To == q.Until || time.Since(began) > searchTime {
+		if !batch.To.Before(q.Until) || time.Since(began) > searchTime {
 			return batch, nil
 		}
 	}
@@ -124,7 +131,7 @@ func (c *call) search(ctx context.Context, edition int64, q unread.Query) (unrea
 // pause waits a moment, after it has sent the acknowledgement.
 func (c *call) pause(ctx context.Context, id int64) (*sdk.SubscriptionPage, error) {
 	if c.ack != nil {
-		_, err := c.send(ctx, id, nil)
+		_, err := c.send(ctx, id, nil, nil)
 		return nil, err
 	}
 	return c.await(ctx, id, time.Now().Add(retryPause), nil, nil)

@@ -54,7 +54,7 @@ func (s *Service) Manage(ctx context.Context, client Client, command *sdk.Subscr
 		err = invalid("%.40q is no action", command.Do)
 	}
 	if err == nil {
-		_, err = s.propose(ctx, &change)
+		_, err = s.propose(ctx, &change, nil)
 	}
 	if err != nil {
 		return nil, err

@@ -1,7 +1,6 @@
 package subscribers
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -99,7 +98,7 @@ func (c *call) giveBack(ctx context.Context) (err error) {
 		owned = err == nil && sub != nil && sub.Key == subscriptions.KeyOf(&reader, c.client.Frontend, sub.Key.Name)
 	})
 	if owned && c.ack != nil {
-		_, err = c.send(ctx, c.last.id, nil)
+		_, err = c.send(ctx, c.last.id, nil, nil)
 	}
 	return err
 }
@@ -118,7 +117,7 @@ func (c *call) step(ctx context.Context) (*sdk.SubscriptionPage, error) {
 	sub, wantsChanges := v.sub, c.request.Max > 0 && c.request.Unfinished == nil
 	if c.ack != nil && !(wantsChanges && c.ackLeadsOn(sub)) || c.cfg.Now().UnixMilli()-sub.Used > touchAfter && !c.touched {
 		c.touched = true
-		_, err := c.send(ctx, sub.ID, nil)
+		_, err := c.send(ctx, sub.ID, nil, nil)
 		return nil, err
 	}
 	if !wantsChanges {
@@ -179,7 +178,7 @@ func (c *call) define(ctx context.Context, v *view) error {
 		d.Start = *c.request.Start
 		d.Resumes = true
 	}
-	_, err := c.propose(ctx, &subscriptions.Command{Define: d})
+	_, err := c.propose(ctx, &subscriptions.Command{Define: d}, nil)
 	return err
 }
 
@@ -193,8 +192,8 @@ func (c *call) ackLeadsOn(sub *subscriptions.Subscription) bool {
 }
 
 // send proposes the acknowledgement, unless the log has it, together with a take that may be nil.
-func (c *call) send(ctx context.Context, id int64, take *subscriptions.Take) (subscriptions.Outcome, error) {
-	outcome, err := c.propose(ctx, &subscriptions.Command{ID: id, Process: c.process, Ack: c.ack, Take: take})
+func (c *call) send(ctx context.Context, id int64, take *subscriptions.Take, onProposed func()) (subscriptions.Outcome, error) {
+	outcome, err := c.propose(ctx, &subscriptions.Command{ID: id, Process: c.process, Ack: c.ack, Take: take}, onProposed)
 	if err == nil {
 		c.ack = nil
 		c.outdated = c.outdated || outcome.Outdated
@@ -231,28 +230,4 @@ func (c *call) await(ctx context.Context, id int64, until time.Time, changed, lo
 	case <-ctx.Done():
 	}
 	return nil, ctx.Err()
-}
-
-// awaitTurn waits until no other worker of a pool looks for changes at this member. Otherwise all would read and claim the
-// same changes, and only one would succeed.
-func (c *call) awaitTurn(ctx context.Context, id int64, loginsChanged <-chan struct{}) (*sdk.SubscriptionPage, error) {
-	var turn chan struct{}
-	c.withLocal(id, func(l *local) { turn = l.turn })
-	timer := time.NewTimer(max(time.Until(c.deadline), lingerLimit))
-	defer timer.Stop()
-	select {
-	case turn <- struct{}{}:
-		c.endTurn = func() { <-turn }
-	case <-loginsChanged:
-	case <-timer.C:
-		return c.emptyPage(id), c.cfg.NotServing()
-	case <-ctx.Done():
-	}
-	return nil, cmp.Or(ctx.Err(), c.cfg.NotServing())
-}
-
-func (c *call) leaveTurn() {
-	if c.endTurn != nil {
-		c.endTurn()
-	}
 }

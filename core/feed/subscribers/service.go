@@ -72,11 +72,12 @@ type Service struct {
 
 // local holds what this member knows of a subscription beside the state.
 type local struct {
-	changed chan struct{} // is closed at the next change; nil while no request waits
-	turn    chan struct{} // has a token while a worker of a pool looks for changes
-	linger  time.Time     // until which changes collect for the next page
-	passed  time.Time     // when a record has last moved the offset past changes that the subscriber does not get
-	backlog backlog
+	changed  chan struct{} // is closed at the next change; nil while no request waits
+	turn     chan struct{} // has a token while a worker of a pool looks for changes
+	pipeline *pipeline
+	linger   time.Time // until which changes collect for the next page
+	passed   time.Time // when a record has last moved the offset past changes that the subscriber does not get
+	backlog  backlog
 }
 
 // New returns a service.
@@ -155,8 +156,9 @@ func (s *Service) Reset() {
 
 var errLevel = fmt.Errorf("%w: subscriptions need feature level %d, which 'grove member upgrade' turns on", sdk.ErrNotServing, feature.Subscriptions)
 
-// propose puts a command into the log, and waits until this member has applied it.
-func (s *Service) propose(ctx context.Context, command *subscriptions.Command) (subscriptions.Outcome, error) {
+// propose puts a command into the log, and waits until this member has applied it. Unless onProposed is nil, propose calls
+// it once later records will follow the command.
+func (s *Service) propose(ctx context.Context, command *subscriptions.Command, onProposed func()) (subscriptions.Outcome, error) {
 	_, outageChanged := s.cfg.Outage.Current()
 	if err := s.cfg.NotServing(); err != nil {
 		return subscriptions.Outcome{}, err
@@ -179,6 +181,9 @@ func (s *Service) propose(ctx context.Context, command *subscriptions.Command) (
 	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
 	defer cancel()
 	if s.cfg.Propose(ctx, txn.Txn{Kind: txn.Subscribe, Request: number, Command: command.Encode()}) == nil {
+		if onProposed != nil {
+			onProposed()
+		}
 		select {
 		case outcome := <-result:
 			return outcome, outcome.Err
