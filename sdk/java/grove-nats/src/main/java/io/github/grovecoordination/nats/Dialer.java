@@ -100,7 +100,9 @@ record Dialer(Path caFile, Consumer<Options.Builder> change) {
     @Override
     public void exceptionOccurred(Connection connection, Exception error) {
       Throwable cause = error instanceof ExecutionException ? error.getCause() : error;
-      if (!(cause instanceof TimeoutException)) {
+      if (cause.getCause() instanceof CertificateException) {
+        errorOccurred(connection, "cannot verify the member's certificate: " + cause);
+      } else if (!(cause instanceof TimeoutException)) {
         errorOccurred(connection, cause.toString());
       }
     }
