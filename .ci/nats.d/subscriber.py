@@ -21,6 +21,9 @@ async def main(login: str, urls: str, name: str, mode: str, fault: str, *paths: 
 
     async def report(error: Exception) -> None:
         print(repr(error), file=sys.stderr)
+        if "Authorization" in str(error):
+            with contextlib.suppress(asyncio.CancelledError):  # as asyncio.wait_for sometimes does in Python 3.11
+                await asyncio.sleep(1)
 
     async def flood() -> None:
         lines = asyncio.StreamReader()

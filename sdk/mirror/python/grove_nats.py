@@ -153,6 +153,8 @@ class _Link:
             self.changed.set_result(None)
             self.changed = asyncio.Future()
             _abort_at_close(self.connection)
+            if reconnecting := getattr(self.connection, "_reconnection_task", None):  # nats-py has no public way to it
+                _start(_repeat_cancellation(reconnecting))
         return self.changed
 
     async def watch(self) -> None:
@@ -263,6 +265,19 @@ def _abort_at_close(connection: Any) -> None:
         asyncio.get_running_loop().call_later(0 if connection.is_reconnecting else TIMEOUT, writer.transport.abort)
 
     transport.close = close
+
+
+async def _repeat_cancellation(task: asyncio.Task[Any]) -> None:
+    """Cancel a task until it ends, if the event loop's shutdown cancels it.
+
+    In Python 3.11, asyncio.wait_for can lose a cancellation. nats-py then keeps reconnecting, and asyncio.run never returns.
+    """
+    try:
+        await asyncio.wait([task])
+    except asyncio.CancelledError:
+        while task.cancelling() and task.cancel():
+            await asyncio.wait([task], timeout=TICK)
+        raise
 
 
 def _decode(fields: dict[str, str], key: str) -> bytes:
