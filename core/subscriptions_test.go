@@ -372,7 +372,7 @@ func TestPoolSharesTheChanges(t *testing.T) {
 	})
 }
 
-// Workers at all members claim their jobs in the same commits, and no job reaches two workers.
+// Several workers claim their jobs in the same commit, and no job reaches two workers.
 func TestPoolIsFasterWithMoreWorkers(t *testing.T) {
 	const jobs, workers = 240, 24
 	distantStory(t, func(t *testing.T, c *testCluster, timeout time.Duration) {

@@ -16,7 +16,7 @@ type pipeline struct {
 	edition   int64        // of the subscription
 	end       sdk.Position // of the last take
 	succeeded bool         // a take has succeeded
-	failed    bool         // a take has failed, so the later takes fail too
+	failed    bool         // a take has failed, so the later takes may fail too
 }
 
 // joinPipeline returns the pipeline of a subscription, and where its next take begins. The call has the turn.

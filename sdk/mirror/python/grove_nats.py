@@ -153,8 +153,7 @@ class _Link:
             self.changed.set_result(None)
             self.changed = asyncio.Future()
             _abort_at_close(self.connection)
-            if reconnecting := getattr(self.connection, "_reconnection_task", None):  # nats-py has no public way to it
-                _start(_repeat_cancellation(reconnecting))
+            _end_at_shutdown(self.connection)
         return self.changed
 
     async def watch(self) -> None:
@@ -267,11 +266,21 @@ def _abort_at_close(connection: Any) -> None:
     transport.close = close
 
 
-async def _repeat_cancellation(task: asyncio.Task[Any]) -> None:
-    """Cancel a task until it ends, if the event loop's shutdown cancels it.
+_reconnections: weakref.WeakSet[asyncio.Task[Any]] = weakref.WeakSet()  # the tasks that _repeat_cancellation waits for
+
+
+def _end_at_shutdown(connection: Any) -> None:
+    """Make sure that the shutdown of the event loop ends the task in which nats-py reconnects.
 
     In Python 3.11, asyncio.wait_for can lose a cancellation. nats-py then keeps reconnecting, and asyncio.run never returns.
     """
+    task = getattr(connection, "_reconnection_task", None)  # nats-py has no public way to it
+    if task and task not in _reconnections:
+        _reconnections.add(task)
+        _start(_repeat_cancellation(task))
+
+
+async def _repeat_cancellation(task: asyncio.Task[Any]) -> None:
     try:
         await asyncio.wait([task])
     except asyncio.CancelledError:
