@@ -45,7 +45,7 @@ func atEachServer(t *testing.T, settings map[string]any, story func(t *testing.T
 func (p changePage) is(t *testing.T, what string, want ...string) {
 	t.Helper()
 	if got := p.lines(); p.Error.Code != sdk.OK || !slices.Equal(got, want) {
-		t.Errorf("%s: %q %+v, want %q", what, got, p.Error, want)
+		t.Errorf("%s: %q up to %s (current: %t) %+v, want %q", what, got, p.After, p.Current, p.Error, want)
 	}
 }
 
@@ -86,6 +86,7 @@ func TestCopyWithoutAnAccountGetsAGapOnlyForSpacesInItsSubtree(t *testing.T) {
 		follow(t, conn, "%s}", above).is(t, "a copy that has the new space", "grove.gap=")
 		follow(t, conn, "%s}", hidden).is(t, "a newer copy", "grove.changed.open=1")
 		o.do(access.Request{Do: access.RemoveSpace, Name: "green", Force: true})
+		natstest.Settle() // until the adapter has learned of the removal, a copy can get an empty page and must ask again
 		follow(t, conn, "%s}", hidden).is(t, "a copy that lacks the former space", "grove.gap=")
 		follow(t, conn, "%s}", above).is(t, "a copy that has missed the whole life of the space", "grove.gap=")
 		follow(t, conn, "%s}", beside).is(t, "a copy of another subtree", "grove.changed.open=1")

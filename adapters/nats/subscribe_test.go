@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -94,6 +95,8 @@ func (c *cable) Dial(network, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.Conn = conn
 	return c, nil
 }
@@ -282,13 +285,14 @@ func TestSubscriberPrefetchesByTheSpeedOfItsHandler(t *testing.T) {
 			o.write("/red/in", "0")
 			o.writeNumbers("/red/in", 599)
 			conn := o.connect("ann")
-			var requests uint64
+			var sent atomic.Uint64
 			p := startSubscriber(t, conn, "/red/in", c.options, func(natsmirror.StreamChange) error {
-				requests = conn.Stats().OutMsgs
+				sent.Store(conn.Stats().OutMsgs)
 				time.Sleep(c.work)
 				return nil
 			})
 			got := p.after(5 * time.Minute)
+			requests := sent.Load()
 			if len(got) != 601 || got[600] != "599" || requests < c.least || requests > c.most {
 				t.Errorf("%+v: %d events after %d requests", c, len(got), requests)
 			}
@@ -301,14 +305,15 @@ func TestSubscriberGivesWayToOtherPaths(t *testing.T) {
 		o := openTeams(t, nil)
 		old := startSubscriber(t, o.connect("ann"), "/red/a", natsmirror.Options{}, nil)
 		old.gets(time.Second, "gap")
-		var path string
+		var last atomic.Value
 		current := startSubscriber(t, o.connect("ann"), "/red/1 + 1", natsmirror.Options{}, func(c natsmirror.StreamChange) error {
-			path = c.Path
+			last.Store(c.Path)
 			return nil
 		})
 		current.gets(time.Second, "gap")
 		o.write("/red/1 + 1", "\xff")
 		current.gets(time.Second, "\xff")
+		path := last.Load()
 		if err := context.Cause(old.ended); !errors.Is(err, sdk.CodeBadArguments) || path != "/red/1 + 1" {
 			t.Errorf("the earlier process has the error %v, and the later one the path %q", err, path)
 		}

@@ -21,6 +21,7 @@ func TestReplicatedConsumerIsServedAndTakenOver(t *testing.T) {
 	f.await(func(ctx context.Context, js jetstream.JetStream) error {
 		old, err := js.CreateConsumer(ctx, "GROVE", jetstream.ConsumerConfig{
 			Durable: "worker", AckWait: 5 * time.Second, FilterSubjects: []string{"grove.*.>", "grove.gap", "grove.skipped"},
+			Metadata: map[string]string{"grove-nats.gap": ""}, // marks the consumer of a library
 		})
 		if err == nil {
 			_, err = old.Next(jetstream.FetchMaxWait(time.Second)) // its process crashes, so the pool needs the consumer at first
