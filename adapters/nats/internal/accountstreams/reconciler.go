@@ -139,7 +139,9 @@ func (s *reconciler) check(life context.Context, account *embedded.StreamAccount
 		s.faults.note(account.ID, ofReconciler, err)
 		return
 	}
-	state.well, state.replicas = time.Now(), g.replicas
+	if !g.ended { // otherwise the stream may only be newer than the record, and must still be created
+		state.well, state.replicas = time.Now(), g.replicas
+	}
 	s.faults.clear(account.ID, ofReconciler)
 }
 

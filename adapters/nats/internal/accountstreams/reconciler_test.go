@@ -43,3 +43,24 @@ func TestReconcilerReplacesAStreamWhoseMoveNobodyFinishes(t *testing.T) {
 type shortLog struct{ sdk.UnimplementedHost }
 
 func (shortLog) Status(context.Context) (sdk.Status, error) { return sdk.Status{Floor: 1}, nil }
+
+// listingHost is a host that has some streams.
+type listingHost struct {
+	sdk.UnimplementedHost
+	streams sdk.Streams
+}
+
+func (h listingHost) AwaitStreams(context.Context, uint64) (sdk.Streams, error) {
+	return h.streams, nil
+}
+
+// A view can open the account of a new stream before the reconciler has the record with that stream.
+func TestStreamThatSeemedToHaveEndedIsCheckedAgainSoon(t *testing.T) {
+	host := listingHost{streams: sdk.Streams{Zxid: 7, List: []sdk.Stream{{ID: 7}}}}
+	s := &reconciler{run: &run{Config: Config{Host: host}}}
+	var state checkState
+	s.check(t.Context(), &embedded.StreamAccount{ID: 7}, goal{ended: true, replicas: 1}, &state)
+	if !state.well.IsZero() {
+		t.Errorf("the stream counts as well, so nobody creates it for %v", calmInterval)
+	}
+}
