@@ -61,6 +61,6 @@ func TestStreamThatSeemedToHaveEndedIsCheckedAgainSoon(t *testing.T) {
 	var state checkState
 	s.check(t.Context(), &embedded.StreamAccount{ID: 7}, goal{ended: true, replicas: 1}, &state)
 	if !state.well.IsZero() {
-		t.Errorf("the stream counts as well, so nobody creates it for %v", calmInterval)
+		t.Errorf("the reconciler has marked the stream as healthy, and waits %v before it creates the stream", calmInterval)
 	}
 }
