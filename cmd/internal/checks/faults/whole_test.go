@@ -56,7 +56,7 @@ var wholeBugs = []struct {
 	{
 		"subscription-loses-its-offset", "core/feed/subscribers/next.go", "c.defined = true",
 		`if BUG && !c.defined && time.Now().UnixMicro()%20 == 0 {
-			_, _ = c.propose(ctx, &subscriptions.Command{ID: v.sub.ID, Seek: &sdk.Position{Zxid: 1}})
+			_, _ = c.propose(ctx, &subscriptions.Command{ID: v.sub.ID, Seek: &sdk.Position{Zxid: 1}}, nil)
 		}`, fails(teams.Places),
 	},
 	{
